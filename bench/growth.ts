@@ -1,10 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Bench } from './bench.ts';
+import type { Figures } from './docs/results.ts';
 import type { Guard } from './guard.ts';
 import { getNamespace } from './guard-documents.ts';
 import { until } from '../test/harness/until.ts';
 import { readProcessorMs, readResidentMiB } from './process-figures.ts';
-import { atMost, formatMiB, formatMicroseconds, formatMs, type Figure, type Row, type Table } from './result.ts';
+import { atMost, formatMiB, formatMicroseconds, formatMs, type Row, type Table } from './result.ts';
 import { deletionReview } from './reviews.ts';
 import { ALLOWED, REFUSED, type Stage } from './stage.ts';
 import { median } from './statistics.ts';
@@ -118,18 +119,18 @@ async function measureReviews(
   };
 }
 
-/** The aims: memory with a thousand guards, and processor time with none of them asked about. */
+/** The targets: memory with a thousand guards, and processor time with none of them asked about. */
 export function buildGrowthRows(measured: readonly Growth[], where: string): readonly Row[] {
   const thousand = measured.filter(({ guards }) => guards === 1_000);
   return thousand.flatMap(({ idlePercent, afterLoadMiB }) => [
     atMost(10, {
-      what: `at rest, 1000 guards ${where}`,
+      what: `Percent of one CPU when idle, with 1,000 EtcdGuards ${where}`,
       measured: `${idlePercent.toFixed(2)} %`,
-      against: 'percent of a processor',
+      against: 'without reviews',
       figure: idlePercent,
     }),
     atMost(250, {
-      what: `resident, 1000 guards ${where}`,
+      what: `Memory in MiB after load, with 1,000 EtcdGuards ${where}`,
       measured: formatMiB(afterLoadMiB),
       against: 'after load',
       figure: afterLoadMiB,
@@ -137,10 +138,13 @@ export function buildGrowthRows(measured: readonly Growth[], where: string): rea
   ]);
 }
 
-export function buildGrowthFigures(measured: readonly Growth[], where: string): readonly Figure[] {
+export function buildGrowthFigures(measured: readonly Growth[]): Figures['growthFromFile'] {
+  if (measured.length === 0) return undefined;
   return measured.map(({ guards, idlePercent, idleMiB, afterLoadMiB }) => ({
-    what: `${guards.toLocaleString('en')} EtcdGuard${guards === 1 ? '' : 's'} ${where}`,
-    value: `${formatMiB(idleMiB)} and ${idlePercent.toFixed(0)} % of a processor at rest, ${formatMiB(afterLoadMiB)} after load`,
+    guards,
+    idlePercent,
+    idleMiB,
+    afterLoadMiB,
   }));
 }
 
@@ -150,7 +154,7 @@ export function buildGrowthTables(measured: readonly Growth[], where: string): r
   return [
     {
       title: `Guards ${where}: at rest`,
-      columns: ['guards', 'ready after', 'processor', 'etcd calls/min', 'resident'],
+      columns: ['guards', 'ready after', 'CPU', 'etcd calls/min', 'resident'],
       lines: withGuardCounts((one) => [
         `${one.readyMs.toFixed(0)} ms`,
         `${one.idlePercent.toFixed(2)} %`,
@@ -160,7 +164,7 @@ export function buildGrowthTables(measured: readonly Growth[], where: string): r
     },
     {
       title: `Guards ${where}: reviewed`,
-      columns: ['guards', 'refused', 'processor time', 'unguarded', 'processor time', 'resident after', 'scrape', 'of'],
+      columns: ['guards', 'refused', 'CPU time', 'unguarded', 'CPU time', 'resident after', 'scrape', 'of'],
       lines: withGuardCounts((one) => [
         formatMs(one.refusedMs),
         formatMicroseconds(one.refusedProcessorMs),

@@ -47,7 +47,7 @@ export async function measureOneByOne(
   );
 }
 
-export const ONE_BY_ONE_COLUMNS: readonly string[] = ['median', 'p99', 'processor time'];
+export const ONE_BY_ONE_COLUMNS: readonly string[] = ['median', 'p99', 'CPU time'];
 
 export function formatOneByOneCells({ medianMs, p99Ms, processorMs: ms }: OneByOne): readonly string[] {
   return [formatMs(medianMs), formatMs(p99Ms), formatMicroseconds(ms)];

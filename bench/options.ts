@@ -3,10 +3,12 @@ import { PLACEMENTS, type Placement } from './placement.ts';
 
 /** How long things are measured. */
 export interface Lengths {
-  /** `clients`: etcds side by side for each setting, and for how long they repeat the scenes. */
+  /** `clients`: etcds side by side for each setting, and for how long they repeat the scenarios. */
   readonly etcdsAtOnce: number;
-  readonly scenesMs: number;
-  /** `clients`: how often each of those etcds plays a scene with a fault, and how often the guard is starved. */
+  readonly scenariosMs: number;
+  /** `clients`: until how long after `scenariosMs` discarded runs are repeated. */
+  readonly repeatsMs: number;
+  /** `clients`: how often each of those etcds plays a scenario with a fault, and how often the guard is starved. */
   readonly faultRounds: number;
   readonly starvedRounds: number;
   readonly starts: number;
@@ -37,13 +39,16 @@ export interface Options {
   readonly placement: Placement;
   /** A file for the JSON, `-` for stdout instead of the table; null: none. */
   readonly json: string | null;
+  /** The JSON file of an earlier run, to generate the docs from instead of measuring. */
+  readonly from: string | null;
 }
 
 const FULL: Lengths = {
-  etcdsAtOnce: 3,
-  scenesMs: 360_000,
+  etcdsAtOnce: 2,
+  scenariosMs: 270_000,
+  repeatsMs: 90_000,
   faultRounds: 2,
-  starvedRounds: 5,
+  starvedRounds: 4,
   starts: 9,
   warmUpMs: 2_000,
   turns: 40,
@@ -61,7 +66,8 @@ const FULL: Lengths = {
 
 const QUICK: Lengths = {
   etcdsAtOnce: 1,
-  scenesMs: 0,
+  scenariosMs: 0,
+  repeatsMs: 0,
   faultRounds: 1,
   starvedRounds: 1,
   starts: 3,
@@ -80,18 +86,21 @@ const QUICK: Lengths = {
 };
 
 export const USAGE = `Usage: npm run bench -- [--quick] [--only PART,...] [--placement WHERE] [--json [FILE]]
+       npm run bench -- --from FILE
 
 Measures what etcd-guard costs, and what it saves etcd's clients. All parts together take about
-27 minutes.
+25 minutes.
   --quick              shorter, and so less exact
   --only PART,...      these parts only
-  --placement WHERE    apart: load on one processor, what is compared on another (the default);
+  --placement WHERE    apart: load on one CPU, what is compared on another (the default);
                        together: all on one; free: wherever the kernel puts them
   --json [FILE]        writes the results as JSON to FILE after each part, or to stdout in place
                        of the tables
+  --from FILE          measures nothing, and generates the docs' passages from the JSON of an earlier run
 
-With UPDATE_DOCS=1 it writes its figures into docs/performance.md and README.md.
-Exit code: 0 all aims were met, 1 an aim was missed or a part failed, 2 wrong usage.
+With UPDATE_DOCS=1 it writes its figures into docs/performance.md and README.md. It then also
+saves the JSON, by default in local/bench.json.
+Exit code: 0 all targets were met, 1 a target was missed or a part failed, 2 wrong usage.
 
 Parts:
 ${Object.entries(PARTS)
@@ -104,6 +113,7 @@ interface Draft {
   parts: readonly PartName[];
   placement: Placement;
   json: string | null;
+  from: string | null;
 }
 
 /** null: the arguments are wrong, or help was asked for. */
@@ -113,6 +123,7 @@ export function parseOptions(args: readonly string[]): Options | null {
     parts: PART_NAMES,
     placement: 'apart',
     json: null,
+    from: null,
   };
   const rest = [...args];
   for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
@@ -137,6 +148,10 @@ const FLAGS: Readonly<Record<string, (draft: Draft, rest: string[]) => boolean>>
     rest.shift();
     draft.placement = placement ?? draft.placement;
     return placement !== undefined;
+  },
+  '--from'(draft, rest) {
+    draft.from = rest.shift() ?? null;
+    return draft.from !== null;
   },
   '--json'(draft, rest) {
     draft.json = rest[0]?.startsWith('-') === false ? (rest.shift() ?? '-') : '-';

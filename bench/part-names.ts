@@ -1,15 +1,15 @@
 /** The parts of the bench, in the order in which they run, and what each measures. */
 export const PARTS = {
-  clients: "what etcd's clients go through with nothing, a budget, or the guard",
+  clients: "what etcd's clients go through with no protection, a PDB, or etcd-guard",
   startup: 'how soon it is ready',
   one: 'latency at one connection',
   load: 'rate and latency at 1, 32 and 256 connections',
-  apiserver: "deletions, evictions and a node's drain in the README's installation",
+  apiserver: "deletions, evictions and a node's drain in the recommended installation",
   hang: 'reviews while one of five members hangs',
-  crowd: 'reviews of hundreds of etcds at once',
+  crowd: 'reviews of hundreds of etcd clusters at once',
   growth: '1 and 1,000 EtcdGuards in one process, from a file',
   'growth-cluster': '1,000 EtcdGuards from a real API server',
-  'auto-protect': '500 etcds under auto-protect, 100 of them beside 3,000 other pods',
+  'auto-protect': '500 etcd clusters under auto-protect, 100 of them in a namespace with 3,000 other pods',
 } as const;
 
 export type PartName = keyof typeof PARTS;

@@ -1,32 +1,33 @@
-import { cpus, loadavg } from 'node:os';
-import { formatMarkdown } from './docs.ts';
+import { loadavg } from 'node:os';
+import { formatMarkdown } from './docs/pages.ts';
+import type { Figures, Results } from './docs/results.ts';
 import { deletionReview } from './reviews.ts';
 import { formatColumns, type Measured, type Row } from './result.ts';
 
-/** Formats the report for people: where it ran, each aim with its result, and the figures behind them. */
+/** Formats the report for people: where it ran, each target with its result, and the figures behind them. */
 export function formatText(measured: Measured): string {
   const results = [...measured.results.values()];
   const rows = results.flatMap((result) => result.rows);
   const tables = results.flatMap((result) => result.tables);
   return [
     formatConditions(measured),
-    ...(rows.length > 0 ? [formatAims(rows)] : []),
+    ...(rows.length > 0 ? [formatTargets(rows)] : []),
     ...tables.map(({ title, columns, lines }) => `${title}\n${formatColumns([columns, ...lines])}`),
-    `For the docs\n\n${formatMarkdown(measured)}`,
+    `For the docs\n\n${formatMarkdown(collectResults(measured))}`,
     formatSummary(rows),
     '',
   ].join('\n\n');
 }
 
-function formatAims(rows: readonly Row[]): string {
+function formatTargets(rows: readonly Row[]): string {
   return formatColumns([
-    ['measure', 'measured', 'against', 'figure', 'aim', 'met'],
-    ...rows.map(({ what, measured, against, figure, aim, met }) => [
+    ['measure', 'measured', 'against', 'figure', 'target', 'met'],
+    ...rows.map(({ what, measured, against, figure, target, met }) => [
       what,
       measured,
       against,
       formatFigure(figure),
-      aim,
+      target,
       formatVerdict(met),
     ]),
   ]);
@@ -44,17 +45,16 @@ function formatVerdict(met: boolean | null): string {
 
 function formatSummary(rows: readonly Row[]): string {
   const missed = rows.filter(({ met }) => met === false);
-  if (missed.length === 0) return 'No aim was missed.';
-  return `Aims missed: ${missed.map(({ what, aim }) => (aim === '' ? what : `${what} (${aim})`)).join('; ')}.`;
+  if (missed.length === 0) return 'No target was missed.';
+  return `Targets missed: ${missed.map(({ what, target }) => (target === '' ? what : `${what} (${target})`)).join('; ')}.`;
 }
 
 /** What ran where, in one line. */
-function formatConditions({ options, placement, limits }: Measured): string {
-  const processors = cpus();
+function formatConditions({ options, machine, placement, limits }: Measured): string {
   return [
-    `Node ${process.versions.node}`,
+    `Node ${machine.nodeVersion}`,
     limits,
-    `${processors.length} x ${processors[0]?.model.trim() ?? 'unknown processor'}`,
+    `${machine.cpus} x ${machine.model}`,
     placement,
     `load average ${loadavg()
       .map((load) => load.toFixed(1))
@@ -68,18 +68,28 @@ function measureReviewBytes(): number {
   return deletionReview({ name: 'shop-0', app: 'shop', dryRun: false }).length;
 }
 
+/** Returns what the docs are generated from. */
+export function collectResults({ options, machine, results }: Measured): Results {
+  const parts = [...results.values()];
+  const targets = parts
+    .flatMap(({ rows }) => rows)
+    .flatMap(({ what, figure, target, met }) => (met === null ? [] : [{ what, figure, target, met }]));
+  const figures: Figures = {};
+  for (const part of parts) Object.assign(figures, part.figures);
+  return { isQuick: options.quick, parts: [...results.keys()], machine, targets, figures };
+}
+
 /** Formats all results as JSON. */
 export function formatJson(measured: Measured): string {
   const { options, results } = measured;
   const rows = [...results.values()].flatMap((result) => result.rows);
   const parts = Object.fromEntries(results);
-  const markdown = formatMarkdown(measured);
   const report = {
     conditions: formatConditions(measured),
     lengths: options.lengths,
     rows,
     parts,
-    markdown,
+    results: collectResults(measured),
   };
   return `${JSON.stringify(report, null, 2)}\n`;
 }

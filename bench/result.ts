@@ -1,63 +1,57 @@
+import type { Figures, Results } from './docs/results.ts';
 import type { Options } from './options.ts';
 import type { PartName } from './part-names.ts';
 
-/** One comparison. `met` is null where nothing is aimed at. */
+/** One comparison. `met` is null where nothing is expected. */
 export interface Row {
   readonly what: string;
   readonly measured: string;
   readonly against: string;
   readonly figure: number;
-  readonly aim: string;
+  readonly target: string;
   readonly met: boolean | null;
 }
 
-/** Figures side by side that no aim is set for. */
+/** Figures side by side that no target is set for. */
 export interface Table {
   readonly title: string;
   readonly columns: readonly string[];
   readonly lines: readonly (readonly string[])[];
 }
 
-/** A row of the table "Figures" in docs/performance.md. Both cells are Markdown. */
-export interface Figure {
-  readonly what: string;
-  readonly value: string;
-}
-
 /** What one part of the bench has found; `data` is for machines. */
 export interface PartResult {
   readonly rows: readonly Row[];
   readonly tables: readonly Table[];
-  readonly figures?: readonly Figure[];
-  /** Markdown for other places in the docs, by the name in their marker (docs.ts). */
-  readonly passages?: Readonly<Record<string, string>>;
+  readonly figures?: Figures;
   readonly data: unknown;
 }
 
 /** All that a run has measured. */
 export interface Measured {
   readonly options: Options;
+  readonly machine: Results['machine'];
   readonly placement: string;
   readonly limits: string;
   readonly results: ReadonlyMap<PartName, PartResult>;
 }
 
-export type Comparison = Omit<Row, 'aim' | 'met'>;
+export type Comparison = Omit<Row, 'target' | 'met'>;
 
 export function atMost(limit: number, row: Comparison): Row {
-  return { ...row, aim: `<= ${limit}`, met: row.figure <= limit };
+  return { ...row, target: `at most ${limit}`, met: row.figure <= limit };
 }
 
 export function atLeast(limit: number, row: Comparison): Row {
-  return { ...row, aim: `>= ${limit}`, met: row.figure >= limit };
+  return { ...row, target: `at least ${limit}`, met: row.figure >= limit };
 }
 
 export function none(row: Comparison): Row {
-  return { ...row, aim: '= 0', met: row.figure === 0 };
+  return { ...row, target: '0', met: row.figure === 0 };
 }
 
-export function noAim(row: Comparison): Row {
-  return { ...row, aim: '', met: null };
+export function noTarget(row: Comparison): Row {
+  return { ...row, target: '', met: null };
 }
 
 export function formatMs(ms: number): string {
@@ -81,10 +75,10 @@ function dashIfUnknown(value: number, text: string): string {
   return Number.isNaN(value) ? '-' : text;
 }
 
-/** Returns the row for a measurement that failed, which counts as a missed aim. */
+/** Returns the row for a measurement that failed, which counts as a missed target. */
 export function buildFailedRow(what: string, error: unknown): Row {
   const reason = String(error).split('\n', 1)[0] ?? '';
-  return { what, measured: 'failed', against: reason, figure: Number.NaN, aim: '', met: false };
+  return { what, measured: 'failed', against: reason, figure: Number.NaN, target: '', met: false };
 }
 
 /** Columns of equal width; those of numbers are to the right. */

@@ -3,7 +3,7 @@ import { readCpuRequestMillicores } from '../../test/harness/container-environme
 import { starveProcess } from '../../test/harness/starved-process.ts';
 import { countCalls, resumeBackgroundWork, stopBackgroundWork, sumMetric } from '../counters.ts';
 import { readProcessorMs } from '../process-figures.ts';
-import { atMost, formatMs, noAim, none, type PartResult } from '../result.ts';
+import { atMost, formatMs, noTarget, none, type PartResult } from '../result.ts';
 import { median } from '../statistics.ts';
 import { AUTO, type Installation } from './installation.ts';
 import { Pod } from './pod.ts';
@@ -11,7 +11,7 @@ import { Pod } from './pod.ts';
 /** The most pods that a kubelet runs by default. `kubectl drain` evicts them all at once. */
 const PODS_OF_A_NODE = 110;
 /** Half of the time for which the API server waits. */
-const BURST_AIM_SECONDS = 5;
+const BURST_TARGET_SECONDS = 5;
 /** Time for a replica to finish its start-up work. */
 const SETTLE_MS = 2_000;
 const COUNTED_EVICTIONS = 20;
@@ -95,46 +95,36 @@ function report(
   data: Readonly<Record<'other' | 'member', Cost> & Record<'withLease' | 'withoutLease', Burst>>,
 ): PartResult {
   const { other, member, withLease, withoutLease } = data;
-  const burst = `${PODS_OF_A_NODE} evictions at once`;
+  const burst = `${PODS_OF_A_NODE} simultaneous evictions`;
   const request = `${readCpuRequestMillicores()}m`;
   const describeCost = (what: string, cost: Cost) => ({
     what: `API calls for the eviction of ${what}`,
     measured: formatCalls(cost),
-    against: `${formatMs(cost.processorMs)} of processor time`,
+    against: `${formatMs(cost.processorMs)} of CPU time`,
     // Rounded, since a stray call of the API server itself is counted, too.
     figure: Math.round(cost.calls),
   });
   const buildBurstRow = (where: string, one: Burst) =>
-    atMost(BURST_AIM_SECONDS, {
-      what: `${burst}, at a new replica ${where}`,
+    atMost(BURST_TARGET_SECONDS, {
+      what: `Seconds for ${burst} at a new replica ${where}`,
       measured: formatSeconds(one),
-      against: `${request} of CPU; ${one.processorMs.toFixed(0)} ms of processor time`,
+      against: `${request} of CPU; ${one.processorMs.toFixed(0)} ms of CPU time`,
       figure: one.seconds,
     });
   const failed = withLease.failed + withoutLease.failed;
   const rows = [
-    atMost(1, describeCost('a pod that is no etcd', other)),
-    noAim(describeCost('a follower', member)),
+    atMost(1, describeCost('a pod that is not etcd', other)),
+    noTarget(describeCost('a follower', member)),
     buildBurstRow('with the Lease', withLease),
     buildBurstRow('without the Lease', withoutLease),
     none({
-      what: `${burst}, refused or not reviewed`,
+      what: `Denied or not reviewed, of ${burst}`,
       measured: String(failed),
       against: 'at both replicas',
       figure: failed,
     }),
   ];
-  const slowest = withLease.seconds > withoutLease.seconds ? withLease : withoutLease;
-  const figures = [
-    {
-      what: 'calls to the API server and processor time for an eviction',
-      value: `${formatCalls(other)} and ${formatMs(other.processorMs)} for a pod that is no etcd; ${formatCalls(member)}, most of them side by side, and ${formatMs(member.processorMs)} for a follower`,
-    },
-    {
-      what: `${burst}, a follower's among them, at a new replica that gets only the ${request} of CPU that it requests`,
-      value: `answered within ${formatSeconds(slowest)}, for ${slowest.processorMs.toFixed(0)} ms of processor time`,
-    },
-  ];
+  const figures = { evictions: { ...data, pods: PODS_OF_A_NODE, millicores: readCpuRequestMillicores() } };
   return { rows, tables: [], figures, data };
 }
 

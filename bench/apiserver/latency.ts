@@ -1,7 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { KubeError, type KubeClient } from '../../test/harness/kube-client.ts';
 import type { Bench } from '../bench.ts';
-import { atMost, formatMs, noAim, type PartResult } from '../result.ts';
+import type { Figures } from '../docs/results.ts';
+import { atMost, formatMs, noTarget, type PartResult } from '../result.ts';
 import { median, quantile } from '../statistics.ts';
 import { AUTO, BY_HAND, UNWATCHED, WITH_LOCKS, type Installation } from './installation.ts';
 import { Pod } from './pod.ts';
@@ -16,7 +17,7 @@ const LIST_WAIT_MS = 100;
  * about as dear as that DELETE, and for a follower three rounds to etcd. Without a review only the
  * match conditions of each webhook cost time, which has to stay below that of the cheapest review.
  */
-const AIMS = { noEtcd: 1.5, leader: 8, follower: 12 };
+const TARGETS = { noEtcd: 1.5, leader: 8, follower: 12 };
 
 const PACES = ['one by one', 'in a row'] as const;
 type Pace = (typeof PACES)[number];
@@ -27,7 +28,7 @@ interface Kind {
   /** The change that it is compared with, and how many times as long it may take one by one. */
   readonly against?: string;
   readonly atMost?: number;
-  /** How many consistent LISTs its review makes in a row. Its aim leaves room for each to wait. */
+  /** How many consistent LISTs its review makes in a row. Its target leaves room for each to wait. */
   readonly lists?: number;
   /** Makes the change and returns how many milliseconds it took. Restores what it removed afterwards. */
   readonly take: () => Promise<number>;
@@ -35,13 +36,13 @@ interface Kind {
 
 const PLAIN_DELETE = 'DELETE that no webhook sees';
 const NO_ETCD = 'DELETE of a pod that does not look like etcd';
-const LEADER = 'DELETE of the leader, refused';
-const FOLLOWER = 'DELETE of a follower, reserved';
-const OWN_LEADER = `${LEADER}, by a user's guard`;
-const OWN_FOLLOWER = `${FOLLOWER}, by a user's guard`;
+const LEADER = 'DELETE of the leader (denied)';
+const FOLLOWER = 'DELETE of a follower (allowed)';
+const OWN_LEADER = `${LEADER} with a user's EtcdGuard`;
+const OWN_FOLLOWER = `${FOLLOWER} with a user's EtcdGuard`;
 const PLAIN_EVICTION = 'eviction that no webhook sees';
-const NO_ETCD_EVICTION = 'eviction of a pod that is no etcd';
-const FOLLOWER_EVICTION = 'eviction of a follower, reserved';
+const NO_ETCD_EVICTION = 'eviction of a pod that is not etcd';
+const FOLLOWER_EVICTION = 'eviction of a follower (allowed)';
 const BESIDE_LOCK = 'label of a ConfigMap beside an ExclusiveLock';
 const PLAIN_LABEL = 'label of a ConfigMap that no webhook sees';
 
@@ -67,25 +68,25 @@ async function listPodKinds({ api: { admin }, etcd }: Installation): Promise<rea
   const against = PLAIN_DELETE;
   return [
     { what: PLAIN_DELETE, take: () => timeRemoval(plain, 'delete') },
-    { what: NO_ETCD, against, atMost: AIMS.noEtcd, take: () => timeRemoval(shop, 'delete') },
+    { what: NO_ETCD, against, atMost: TARGETS.noEtcd, take: () => timeRemoval(shop, 'delete') },
     {
       what: 'DELETE of an unguarded one that does',
       lists: 1,
       take: () => timeRemoval(client, 'delete'),
     },
-    { what: LEADER, against, atMost: AIMS.leader, lists: 2, take: () => timeRefusal(leader) },
+    { what: LEADER, against, atMost: TARGETS.leader, lists: 2, take: () => timeRefusal(leader) },
     {
       what: FOLLOWER,
       against,
-      atMost: AIMS.follower,
+      atMost: TARGETS.follower,
       lists: 2,
       take: () => timeRemoval(follower, 'delete'),
     },
-    { what: OWN_LEADER, against, atMost: AIMS.leader, take: () => timeRefusal(ownLeader) },
+    { what: OWN_LEADER, against, atMost: TARGETS.leader, take: () => timeRefusal(ownLeader) },
     {
       what: OWN_FOLLOWER,
       against,
-      atMost: AIMS.follower,
+      atMost: TARGETS.follower,
       take: () => timeRemoval(ownFollower, 'delete'),
     },
     // The API server itself lists the budgets for each eviction.
@@ -187,38 +188,34 @@ function report(taken: Timings): PartResult {
     return PACES.map((pace) => {
       const [ms, plainMs] = [median(times[pace]), getMedian(taken, against, pace)];
       const comparison = {
-        what: `${what}, ${pace}`,
+        what: `${what}, ${pace}, relative to no webhook`,
         measured: formatMs(ms),
         against: `${formatMs(plainMs)} where no webhook sees it`,
         figure: ms / plainMs,
       };
-      if (limit === undefined || pace === 'in a row') return noAim(comparison);
+      if (limit === undefined || pace === 'in a row') return noTarget(comparison);
       return atMost(limit + Math.floor((lists * LIST_WAIT_MS) / plainMs), comparison);
     });
   });
   const data = Object.fromEntries(kinds.map(([{ what }, times]) => [what, times]));
-  return { rows, tables: [table], ...describeRatios(taken), data };
+  return { rows, tables: [table], figures: buildFigures(taken), data };
 }
 
-/** Returns the ratios of the changes that were made one by one, as the docs have them. */
-function describeRatios(taken: Timings): Pick<PartResult, 'figures' | 'passages'> {
-  const formatRatio = (what: string, digits = 1, against = PLAIN_DELETE): string =>
-    `${(getMedian(taken, what) / getMedian(taken, against)).toFixed(digits)} times`;
-  const figures = [
-    {
-      what: `\`DELETE\` at an API server, against the ${formatMs(getMedian(taken, PLAIN_DELETE))} of one that no webhook sees`,
-      value: `${formatRatio(NO_ETCD, 2)} as long for a pod that [does not look like etcd](installation.md#what-looks-like-etcd), ${formatRatio(LEADER)} for a refused leader, ${formatRatio(FOLLOWER)} for a follower; with an EtcdGuard of your own ${formatRatio(OWN_LEADER)} and ${formatRatio(OWN_FOLLOWER)}`,
+/** Returns the medians of the changes that were made one by one. */
+function buildFigures(taken: Timings): Figures {
+  return {
+    requestMs: {
+      plainDelete: getMedian(taken, PLAIN_DELETE),
+      noEtcd: getMedian(taken, NO_ETCD),
+      leader: getMedian(taken, LEADER),
+      follower: getMedian(taken, FOLLOWER),
+      ownLeader: getMedian(taken, OWN_LEADER),
+      ownFollower: getMedian(taken, OWN_FOLLOWER),
+      plainEviction: getMedian(taken, PLAIN_EVICTION),
+      noEtcdEviction: getMedian(taken, NO_ETCD_EVICTION),
+      followerEviction: getMedian(taken, FOLLOWER_EVICTION),
+      plainLabel: getMedian(taken, PLAIN_LABEL),
+      labelWithLock: getMedian(taken, BESIDE_LOCK),
     },
-    {
-      what: `eviction, against the ${formatMs(getMedian(taken, PLAIN_EVICTION))} of one that no webhook sees`,
-      value: `${formatRatio(NO_ETCD_EVICTION, 1, PLAIN_EVICTION)} as long for a pod that is no etcd, ${formatRatio(FOLLOWER_EVICTION, 1, PLAIN_EVICTION)} for a follower`,
-    },
-    {
-      what: 'a change beside an ExclusiveLock',
-      value: `${formatRatio(BESIDE_LOCK, 1, PLAIN_LABEL)} as long as without a webhook`,
-    },
-  ];
-  const formatTime = (what: string): string => `${getMedian(taken, what).toFixed(0)} ms`;
-  const cost = `A DELETE that no webhook sees takes ${formatTime(PLAIN_DELETE)}. Refusing the leader takes ${formatTime(LEADER)} (${formatRatio(LEADER)} as long), allowing a follower ${formatTime(FOLLOWER)} (${formatRatio(FOLLOWER)}).`;
-  return { figures, passages: { cost } };
+  };
 }

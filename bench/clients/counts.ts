@@ -14,11 +14,11 @@ export interface Write {
   readonly acknowledgedMs: number | null;
 }
 
-/** What etcd's clients went through in one run of a scene. */
+/** What etcd's clients went through in one run of a scenario. */
 export interface Counts {
   readonly leaderChanges: number;
   readonly hurtWrites: number;
-  readonly secondsWithoutQuorum: number;
+  readonly secondsWithoutWrites: number;
   readonly lostWrites: number;
   readonly membersLeftDown: number;
 }
@@ -34,8 +34,11 @@ export function countLostWrites(writes: readonly Write[], stored: ReadonlySet<st
   return writes.filter(({ key, acknowledgedMs }) => acknowledgedMs !== null && !stored.has(key)).length;
 }
 
-/** Adds up the long pauses in which no member acknowledged a write, from the first write that was due to the last. */
-export function countSecondsWithoutQuorum(writes: readonly Write[]): number {
+/**
+ * Adds up the long pauses in which no member acknowledged a write, from the first write that was due to the last. It
+ * cannot tell their cause: a lost quorum, an election, or a stalled machine.
+ */
+export function countSecondsWithoutWrites(writes: readonly Write[]): number {
   const [firstMs, lastMs] = [writes.at(0)?.dueMs ?? 0, writes.at(-1)?.dueMs ?? 0];
   const acknowledged = writes.flatMap(({ acknowledgedMs }) => acknowledgedMs ?? []);
   const times = [firstMs, ...acknowledged.filter((ms) => ms < lastMs), lastMs].sort((a, b) => a - b);
@@ -43,7 +46,7 @@ export function countSecondsWithoutQuorum(writes: readonly Write[]): number {
   return pauses.filter((ms) => ms > OUTAGE_MS).reduce((sum, ms) => sum + ms, 0) / 1_000;
 }
 
-/** Counts the changes of leader in the log that all members write to. A leader that is elected again is no change. */
+/** Counts the leader changes in the log that all members write to. A leader that is elected again is no change. */
 export function countLeaderChanges(log: string): number {
   const leaders = log
     .split('\n')

@@ -2,11 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeLoss } from '../../test/harness/lost-node.ts';
 import { requireStallableDisk } from '../../test/harness/stalled-disk.ts';
 import { PODS } from './manifests.ts';
-import type { Scene } from './scenes.ts';
+import type { Scenario } from './scenarios.ts';
 import type { Etcd, Layout } from './world.ts';
 
-/** A scene in which something is broken. Each run has a new etcd, with a node of its own to lose or to drain. */
-export interface FaultScene extends Scene {
+/** A scenario in which something is broken. Each run has a new etcd, with a node of its own to lose or to drain. */
+export interface FaultScenario extends Scenario {
   readonly layout: Layout;
   /** How long a review may keep etcd down. 0 where the pod under review runs on meanwhile. */
   readonly reviewSeconds: number;
@@ -24,8 +24,8 @@ const DRAIN_RETRY_MS = 5_000;
 const DRAIN_TRIES = 12;
 const TRIES_BEFORE_REPAIR = 2;
 
-export const NOT_READY_NODE: FaultScene = {
-  title: 'a node with two members reports NotReady and dies',
+export const NOT_READY_NODE: FaultScenario = {
+  title: 'A node with two members reports NotReady and is then lost',
   layout: { onOwnNode: [SECOND, LAST] },
   leader: SECOND,
   getsSigterm: true,
@@ -35,15 +35,15 @@ export const NOT_READY_NODE: FaultScene = {
   play: (etcd) => loseNode(etcd, 'after NotReady'),
 };
 
-export const LOST_NODE: FaultScene = {
+export const LOST_NODE: FaultScenario = {
   ...NOT_READY_NODE,
-  title: 'a node with two members is lost',
-  headline: 'secondsWithoutQuorum',
+  title: 'A node with two members is lost',
+  headline: 'secondsWithoutWrites',
   play: (etcd) => loseNode(etcd, 'at once'),
 };
 
-export const STALLED_DISK: FaultScene = {
-  title: "the leader's node is drained beside a stalled disk",
+export const STALLED_DISK: FaultScenario = {
+  title: "The leader's node is drained while a follower's disk is stalled",
   layout: { onOwnNode: [FIRST], withFsync: LAST },
   leader: FIRST,
   getsSigterm: true,
@@ -66,8 +66,8 @@ export const STALLED_DISK: FaultScene = {
     }),
 };
 
-export const STARVED_GUARD: FaultScene = {
-  title: 'a full node is drained beside a dead member, etcd-guard is starved',
+export const STARVED_GUARD: FaultScenario = {
+  title: 'A full node is drained while a member is down and etcd-guard is short of CPU',
   layout: { onOwnNode: [SECOND] },
   leader: FIRST,
   getsSigterm: true,
@@ -80,18 +80,18 @@ export const STARVED_GUARD: FaultScene = {
   },
 };
 
-export const DRAIN_WITH_DEADLINE: FaultScene = {
-  title: 'beside a dead member, a drain deletes what it could not evict in time',
+export const DRAIN_WITH_DEADLINE: FaultScenario = {
+  title: 'A drain reaches its deadline and deletes a follower while another member is down',
   layout: { onOwnNode: [SECOND] },
   leader: FIRST,
   getsSigterm: true,
   leaderChanges: 0,
   reviewSeconds: 0,
-  headline: 'secondsWithoutQuorum',
+  headline: 'secondsWithoutWrites',
   play: async (etcd) => drain(etcd, { member: SECOND, others: [], hasDeadline: true }, await crash(etcd, LAST)),
 };
 
-export const FAULT_SCENES: readonly FaultScene[] = [
+export const FAULT_SCENARIOS: readonly FaultScenario[] = [
   LOST_NODE,
   NOT_READY_NODE,
   STALLED_DISK,

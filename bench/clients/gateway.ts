@@ -1,7 +1,7 @@
 import { Agent, request, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 
-/** Less than the 7 s after which etcd gives up on a dropped write: a scene waits for all of its writes. */
+/** Less than the 7 s after which etcd gives up on a dropped write: a scenario waits for all of its writes. */
 const TIMEOUT_MS = 3_000;
 const agent = new Agent({ keepAlive: true });
 

@@ -1,7 +1,7 @@
 import { claim } from '../../test/harness/etcd-pods.ts';
 
 /** What protects an etcd. */
-export const SETTINGS = ['nothing', 'PodDisruptionBudget', 'etcd-guard'] as const;
+export const SETTINGS = ['no protection', 'PodDisruptionBudget', 'etcd-guard'] as const;
 export type Setting = (typeof SETTINGS)[number];
 
 export const PODS = ['etcd-0', 'etcd-1', 'etcd-2'] as const;

@@ -5,7 +5,6 @@ import { z } from 'zod';
 import { etcdEnvironment } from '../../test/harness/etcd-cluster.ts';
 import type { RunningPod } from '../../test/harness/kubelet.ts';
 import { ManagedProcess } from '../../test/harness/managed-process.ts';
-import { requireBinary } from '../../test/harness/require-binary.ts';
 import { stallDisk, type StalledDisk } from '../../test/harness/stalled-disk.ts';
 import { until } from '../../test/harness/until.ts';
 import { callEtcd } from './gateway.ts';
@@ -21,6 +20,8 @@ const statusSchema = z.object({ header: z.object({ member_id: z.string() }), lea
 const rangeSchema = z.object({ kvs: z.array(z.object({ key: z.string() })).default([]) });
 
 export interface MembersOptions {
+  /** The path of etcd. */
+  readonly program: string;
   /** The first three bytes of their loopback addresses. */
   readonly network: string;
   readonly clientPort: number;
@@ -45,6 +46,10 @@ export class Members {
 
   constructor(options: MembersOptions) {
     this.#options = options;
+  }
+
+  get clientPort(): number {
+    return this.#options.clientPort;
   }
 
   /** Returns the client URLs of the pods that are Ready and not terminating. */
@@ -160,7 +165,7 @@ export class Members {
   }
 
   async #start(pod: string, volume: string): Promise<ManagedProcess> {
-    const { directory, peerPort, withFsync } = this.#options;
+    const { program, directory, peerPort, withFsync } = this.#options;
     // A frozen predecessor still holds the volume and the ports.
     await this.#processes.get(pod)?.kill();
     const getPeerUrl = (name: string): string => `http://${this.#getHost(name)}:${peerPort}`;
@@ -180,7 +185,7 @@ export class Members {
       `--log-outputs=${join(directory, 'log')}`,
     ];
     const env = { ...etcdEnvironment(), GOMAXPROCS: '1' };
-    const member = await ManagedProcess.start(requireBinary('etcd'), args, { env });
+    const member = await ManagedProcess.start(program, args, { env });
     this.#processes.set(pod, member);
     return member;
   }

@@ -1,4 +1,3 @@
-import { execa } from 'execa';
 import { randomInt } from 'node:crypto';
 import { z } from 'zod';
 import {
@@ -21,10 +20,10 @@ import {
 } from '../../test/harness/lost-node.ts';
 import { requirePlatform } from '../../test/harness/platform.ts';
 import { createTemporaryDirectory } from '../../test/harness/reaper.ts';
-import { requireBinary } from '../../test/harness/require-binary.ts';
 import { startServiceNetwork } from '../../test/harness/service-network.ts';
 import { starveProcess } from '../../test/harness/starved-process.ts';
 import { readImageLimits } from '../stage.ts';
+import { Control } from './control.ts';
 import { buildManifests, OPT_OUT, PODS, type Setting } from './manifests.ts';
 import { Members } from './members.ts';
 import { Namespace } from './namespace.ts';
@@ -69,11 +68,12 @@ export interface Etcd {
 }
 
 /**
- * An API server with real controllers, stand-ins for scheduler and kubelets, and the README's installation of the
+ * An API server with real controllers, stand-ins for scheduler and kubelets, and the recommended installation of the
  * guard.
  */
 export class World {
   readonly #api: KubeApiserver;
+  readonly #etcdProgram: string;
   readonly #heartbeats: Heartbeats;
   readonly #replicaPids: readonly number[];
   readonly #members = new Map<string, Members>();
@@ -83,14 +83,15 @@ export class World {
   readonly #network = `127.${randomInt(10, 250)}`;
   #made = 0;
 
-  private constructor(api: KubeApiserver, replicaPids: readonly number[]) {
+  private constructor(api: KubeApiserver, etcdProgram: string, replicaPids: readonly number[]) {
+    this.#etcdProgram = etcdProgram;
     this.#api = api;
     this.#heartbeats = new Heartbeats(api);
     this.#replicaPids = replicaPids;
   }
 
   /** Starts a world, and stops it after the work. */
-  static async use<T>(program: string, work: (world: World) => Promise<T>): Promise<T> {
+  static async use<T>(program: string, etcdProgram: string, work: (world: World) => Promise<T>): Promise<T> {
     // Each member has a loopback address of its own.
     requirePlatform('linux');
     const stops: (() => Promise<unknown>)[] = [];
@@ -118,7 +119,7 @@ export class World {
         network.endpoints.add(replica.reviews);
         replicaPids.push(replica.process.pid);
       }
-      const world = new World(api, replicaPids);
+      const world = new World(api, etcdProgram, replicaPids);
       stops.push(() => world.#heartbeats.stop());
       const node = await world.#startNode(COMMON_NODE);
       stops.push(
@@ -139,23 +140,17 @@ export class World {
   ): Promise<void> {
     const { admin } = this.#api;
     this.#made += 1;
-    const [name, network] = [`etcd-${this.#made}`, `${this.#network}.${this.#made}`];
-    const [clientPort, peerPort] = [await findFreePort(), await findFreePort()];
+    const number = this.#made;
+    const name = `etcd-${number}`;
     const directory = await createTemporaryDirectory('etcd-guard-bench');
-    const members = new Members({
-      network,
-      clientPort,
-      peerPort,
-      directory: directory.path,
-      withFsync,
-    });
+    const members = await this.#createMembers(number, directory.path, withFsync);
     this.#members.set(name, members);
     const node = await this.#startNode(`node-of-${name}`);
     for (const pod of onOwnNode) this.#placements.set(`${name}/${pod}`, node.name);
     const withStarvedGuard: Etcd['withStarvedGuard'] = (during) =>
       setting === 'etcd-guard' ? this.#withStarvedGuard(during) : during();
     try {
-      await this.#api.apply(...buildManifests(name, setting, clientPort));
+      await this.#api.apply(...buildManifests(name, setting, members.clientPort));
       await work({
         namespace: new Namespace(admin, name, setting),
         members,
@@ -171,13 +166,37 @@ export class World {
     }
   }
 
-  /** Returns such as "etcd 3.4.23, Kubernetes 1.34.3". */
-  async readVersions(): Promise<string> {
-    const { stdout } = await execa(requireBinary('etcd'), ['--version']);
+  /** Starts the control cluster, and stops it after the work. */
+  async useControl(work: (control: Control) => Promise<void>): Promise<void> {
+    const directory = await createTemporaryDirectory('etcd-guard-bench');
+    const members = await this.#createMembers(0, directory.path, undefined);
+    try {
+      const control = await Control.start(members);
+      try {
+        await work(control);
+      } finally {
+        await control.stop();
+      }
+    } finally {
+      await members.stop();
+      await directory.remove();
+    }
+  }
+
+  /** Returns such as "1.34.3". */
+  async readKubernetesVersion(): Promise<string> {
     const version: unknown = JSON.parse(await this.#api.admin.requestText('GET', '/version'));
-    const { gitVersion } = z.object({ gitVersion: z.string() }).parse(version);
-    const [etcd, kubernetes] = [stdout, gitVersion].map((text) => /\d+\.\d+\.\d+/.exec(text)?.[0]);
-    return `etcd ${etcd}, Kubernetes ${kubernetes}`;
+    return z
+      .object({ gitVersion: z.string() })
+      .parse(version)
+      .gitVersion.replace(/^v|[-+].*/g, '');
+  }
+
+  /** Each number has loopback addresses of its own. */
+  async #createMembers(number: number, directory: string, withFsync: string | undefined): Promise<Members> {
+    const [clientPort, peerPort] = [await findFreePort(), await findFreePort()];
+    const network = `${this.#network}.${number}`;
+    return new Members({ program: this.#etcdProgram, network, clientPort, peerPort, directory, withFsync });
   }
 
   async #withStarvedGuard(work: () => Promise<void>): Promise<void> {

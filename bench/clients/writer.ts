@@ -1,7 +1,8 @@
 import type { Write } from './counts.ts';
 import { callEtcd } from './gateway.ts';
 
-export const WRITES_PER_SECOND = 60;
+/** Low, since the writes of all clusters together must leave a slow machine with two CPUs some idle time. */
+export const WRITES_PER_SECOND = 24;
 const INTERVAL_MS = 1_000 / WRITES_PER_SECOND;
 const VALUE = btoa('x'.repeat(100));
 
@@ -25,6 +26,14 @@ export class Writer {
   stop(): Promise<Write[]> {
     clearInterval(this.#timer);
     return Promise.all(this.#writes);
+  }
+
+  /** Returns the writes that were due from that time until now, once each has succeeded or failed. */
+  listWritesSince(startMs: number): Promise<Write[]> {
+    // After a stall of this process the timer may not have caught up yet.
+    this.#sendDue();
+    const first = Math.floor((startMs - this.#startMs) / INTERVAL_MS);
+    return Promise.all(this.#writes.slice(Math.max(0, first)));
   }
 
   #sendDue(): void {

@@ -1,21 +1,26 @@
+import { inspect } from 'node:util';
 import { measureDrain } from '../apiserver/drain.ts';
 import { Installation } from '../apiserver/installation.ts';
 import { measureLatency } from '../apiserver/latency.ts';
 import type { Bench } from '../bench.ts';
-import type { PartResult } from '../result.ts';
+import { buildFailedRow, type PartResult } from '../result.ts';
 
-/** Deletions and evictions in the README's installation. Everything is free to run on any processor. */
+/** Deletions and evictions in the recommended installation. Everything is free to run on any processor. */
 export async function measureApiserver(bench: Bench): Promise<PartResult> {
   const program = await bench.getProgram();
   bench.reportProgress('starting an API server');
   return Installation.use(program, async (installation) => {
     const latency = await measureLatency(bench, installation);
     bench.reportProgress("a node's evictions at once");
-    const drain = await measureDrain(installation);
+    const drain = await measureDrain(installation).catch((error: unknown): PartResult => {
+      // The latencies are still valid.
+      bench.reportProgress(inspect(error));
+      return { rows: [buildFailedRow('The measurement of evictions', error)], tables: [], data: null };
+    });
     return {
       ...latency,
       rows: [...latency.rows, ...drain.rows],
-      figures: [latency, drain].flatMap(({ figures = [] }) => figures),
+      figures: { ...latency.figures, ...drain.figures },
       data: { latency: latency.data, drain: drain.data },
     };
   });

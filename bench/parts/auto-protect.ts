@@ -9,7 +9,7 @@ import { until } from '../../test/harness/until.ts';
 import type { Bench } from '../bench.ts';
 import { countCalls, stopBackgroundWork, sumMetric } from '../counters.ts';
 import { readPeakResidentMiB } from '../process-figures.ts';
-import { atMost, formatMiB, formatMs, type PartResult } from '../result.ts';
+import { atMost, formatMiB, formatMs, noTarget, type PartResult } from '../result.ts';
 import { readImageLimits } from '../stage.ts';
 import { createEtcd, createOtherPod, forEachNumber, startTenantEtcd } from '../tenants.ts';
 
@@ -19,7 +19,7 @@ const SIZES = {
 };
 type Sizes = typeof SIZES.full;
 
-const AIMS = { crowdedMiB: 256, stallMs: 200, claimCalls: 10 };
+const TARGETS = { crowdedMiB: 256, claimCalls: 10 };
 
 /** The namespace with many etcds and pods. Each of the other etcds has a namespace of its own. */
 const CROWDED = 'crowded';
@@ -29,7 +29,7 @@ const WAIT = { timeoutMs: 600_000, intervalMs: 1_000 };
 type Replica = Awaited<ReturnType<typeof startChartReplica>>;
 
 /** An API server with the chart installed, and the etcd that answers for all pods. */
-interface Scene {
+interface Setup {
   readonly api: KubeApiserver;
   readonly etcd: EtcdCluster;
   readonly sizes: Sizes;
@@ -41,15 +41,15 @@ interface Scene {
 export async function measureAutoProtect(bench: Bench): Promise<PartResult> {
   const stops: (() => Promise<unknown>)[] = [];
   try {
-    const scene = await setScene(bench, stops);
-    return report(scene.sizes, await measure(bench, scene));
+    const setup = await setUp(bench, stops);
+    return report(setup.sizes, await measure(bench, setup));
   } finally {
     for (const stop of stops.toReversed()) await stop();
   }
 }
 
 /** Starts all but the guard. Adds to `stops` what has to be called afterwards, even if it rejects. */
-async function setScene(bench: Bench, stops: (() => Promise<unknown>)[]): Promise<Scene> {
+async function setUp(bench: Bench, stops: (() => Promise<unknown>)[]): Promise<Setup> {
   const program = await bench.getProgram();
   const { execArgv } = await readImageLimits();
   const network = await startServiceNetwork();
@@ -75,8 +75,8 @@ async function setScene(bench: Bench, stops: (() => Promise<unknown>)[]): Promis
   return { api, etcd, sizes: bench.options.quick ? SIZES.quick : SIZES.full, restartReplica };
 }
 
-async function measure(bench: Bench, scene: Scene) {
-  const { api, etcd, sizes, restartReplica } = scene;
+async function measure(bench: Bench, setup: Setup) {
+  const { api, etcd, sizes, restartReplica } = setup;
   const { admin } = api;
   const { crowdedEtcds, otherPods, allEtcds } = sizes;
   const createNamespace = (name: string) => admin.create('/api/v1/namespaces', { metadata: { name } });
@@ -143,49 +143,37 @@ async function countCallsForClaim(api: KubeApiserver, replica: Replica, claim: s
 
 function report({ crowdedEtcds, otherPods, allEtcds }: Sizes, data: Awaited<ReturnType<typeof measure>>): PartResult {
   const { stallMs, crowdedMiB, grownMiB, restartedMiB, claimCalls } = data;
-  const crowded = `${crowdedEtcds} etcds beside ${otherPods.toLocaleString('en')} other pods`;
+  const crowded = `${crowdedEtcds} etcd clusters and ${otherPods.toLocaleString('en')} other pods`;
   const peakMiB = Math.max(grownMiB, restartedMiB);
   const limitMiB = readMemoryLimitMiB();
   const stall = `${stallMs.toFixed(0)} ms`;
   const rows = [
     atMost(limitMiB, {
-      what: `peak memory, ${allEtcds} etcds under auto-protect`,
+      what: `Peak memory in MiB, with ${allEtcds} etcd clusters under auto-protect`,
       measured: formatMiB(peakMiB),
       against: `the limit; ${formatMiB(restartedMiB)} after a restart`,
       figure: peakMiB,
     }),
-    atMost(AIMS.crowdedMiB, {
-      what: `peak memory, ${crowded}`,
+    atMost(TARGETS.crowdedMiB, {
+      what: `Peak memory in MiB, with ${crowded}`,
       measured: formatMiB(crowdedMiB),
       against: 'while their guards are made',
       figure: crowdedMiB,
     }),
-    atMost(AIMS.stallMs, {
-      what: `longest stall, ${crowded}`,
+    // No target: the longest of thousands of waits is as often the machine's stall as the replica's.
+    noTarget({
+      what: `Longest stall in ms, with ${crowded}`,
       measured: stall,
       against: 'of a health check',
       figure: stallMs,
     }),
-    atMost(AIMS.claimCalls, {
-      what: `API calls for the claim of a Postgres beside ${crowdedEtcds} EtcdGuards`,
+    atMost(TARGETS.claimCalls, {
+      what: `API calls for another database's PVC, with ${crowdedEtcds} EtcdGuards`,
       measured: String(claimCalls),
       against: 'for one DELETE',
       figure: claimCalls,
     }),
   ];
-  const figures = [
-    {
-      what: `auto-protect, ${allEtcds} etcds of three members with TLS`,
-      value: `${formatMiB(peakMiB)} at the peak, of a limit of ${formatMiB(limitMiB)}`,
-    },
-    {
-      what: `auto-protect, ${crowded} in one namespace`,
-      value: `${formatMiB(crowdedMiB)} at the peak; reviews are held up for ${stall} at most`,
-    },
-    {
-      what: `\`DELETE\` of another database's PVC beside ${crowdedEtcds} EtcdGuards`,
-      value: `${claimCalls} calls to the API server`,
-    },
-  ];
+  const figures = { autoProtect: { allEtcds, crowdedEtcds, otherPods, peakMiB, crowdedMiB, stallMs, claimCalls } };
   return { rows, tables: [], figures, data };
 }

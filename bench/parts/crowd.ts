@@ -26,16 +26,13 @@ export async function measureCrowd(bench: Bench): Promise<PartResult> {
     const ms = performance.now() - startMs;
     const refused = answers.filter((answer) => !SPARED.every((part) => answer.includes(part)));
     const row = none({
-      what: `followers of ${ETCDS} etcds at once`,
-      measured: `${refused.length} refused`,
+      what: `Denials among ${ETCDS} simultaneous reviews of healthy followers`,
+      measured: `${refused.length} denied`,
       against: `all answered in ${formatMs(ms)}`,
       figure: refused.length,
     });
-    const figure = {
-      what: `reviews of ${ETCDS} etcds at once, without open connections`,
-      value: `answered within ${(ms / 1_000).toFixed(1)} s; ${refused.length} refused for lack of time`,
-    };
-    return { rows: [row], tables: [], figures: [figure], data: { ms, refused } };
+    const crowd = { clusters: ETCDS, ms, denied: refused.length };
+    return { rows: [row], tables: [], figures: { crowd }, data: { ms, refused } };
   } finally {
     await guard.stop();
   }

@@ -36,7 +36,7 @@ export async function measureGrowthCluster(bench: Bench): Promise<PartResult> {
         const settleMs = guards * SETTLE_MS_PER_GUARD;
         measured.push(await grow(bench, stage, { guards, source, settleMs, steadyMs, measureAtRest }));
       } catch (error) {
-        failures.push(buildFailedRow(`${guards} guards in a cluster`, error));
+        failures.push(buildFailedRow(`The measurement of ${guards} EtcdGuards in a cluster`, error));
       }
     }
     const where = 'in a cluster';
@@ -48,7 +48,7 @@ export async function measureGrowthCluster(bench: Bench): Promise<PartResult> {
     return {
       rows: [...buildGrowthRows(measured, where), ...failures],
       tables: [...buildGrowthTables(measured, where), table],
-      figures: buildGrowthFigures(measured, where),
+      figures: { growthInCluster: buildGrowthFigures(measured) },
       data: { measured, requests },
     };
   } finally {

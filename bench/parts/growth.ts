@@ -16,13 +16,13 @@ export async function measureGrowth(bench: Bench): Promise<PartResult> {
       const source = ['--guards', file];
       measured.push(await grow(bench, stage, { guards, source, settleMs: steadyMs, steadyMs }));
     } catch (error) {
-      failures.push(buildFailedRow(`${guards} guards from a file`, error));
+      failures.push(buildFailedRow(`The measurement of ${guards} EtcdGuards from a file`, error));
     }
   }
   return {
     rows: [...buildGrowthRows(measured, 'from a file'), ...failures],
     tables: buildGrowthTables(measured, 'from a file'),
-    figures: buildGrowthFigures(measured, 'from a file'),
+    figures: { growthFromFile: buildGrowthFigures(measured) },
     data: measured,
   };
 }

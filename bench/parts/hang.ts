@@ -20,27 +20,29 @@ export async function measureHang(bench: Bench): Promise<PartResult> {
     const victim = (await etcd.listFollowers()).at(-1)?.name ?? '';
     etcd.pauseMember(victim);
     const crowded = await load.measureRate(['refused', 'spared'], { connections: 32, ms: hangs * 2_000 });
-    const measured = [
-      ['leader', 2.5, await load.measureLatencies('refused', hangs)],
-      ['follower', 2.5, await load.measureLatencies('spared', hangs)],
-      ['among 32 callers', 2.5, [crowded.p99Ms]],
-      ['with a hand-off', 5, await load.measureLatencies('hand-off', 1)],
-    ] as const;
+    const hangMs = {
+      leader: Math.max(...(await load.measureLatencies('refused', hangs))),
+      follower: Math.max(...(await load.measureLatencies('spared', hangs))),
+      crowded: crowded.p99Ms,
+      transfer: Math.max(...(await load.measureLatencies('hand-off', 1))),
+    };
     etcd.resumeMember(victim);
-    const rows = measured.map(([what, limit, times]) =>
+    // The limits follow from the 2 s for which a review waits for a member, and from the API server's timeout.
+    const targets = [
+      ['of the leader', 2.5, hangMs.leader],
+      ['of a follower', 2.5, hangMs.follower],
+      ['with 32 callers', 2.5, hangMs.crowded],
+      ['with a leadership transfer', 5, hangMs.transfer],
+    ] as const;
+    const rows = targets.map(([what, limit, ms]) =>
       atMost(limit, {
-        what: `${what}, one of five members hangs: slowest`,
-        measured: formatMs(Math.max(...times)),
+        what: `Seconds for a review ${what} while one of five members hangs`,
+        measured: formatMs(ms),
         against,
-        figure: Math.max(...times) / 1_000,
+        figure: ms / 1_000,
       }),
     );
-    const slowest = rows.map(({ figure }, at) => `${measured[at]?.[0]} ${figure.toFixed(1)} s`);
-    const figure = {
-      what: 'slowest review while one of five members hangs',
-      value: slowest.join(', '),
-    };
-    return { rows, tables: [], figures: [figure], data: measured };
+    return { rows, tables: [], figures: { hangMs }, data: null };
   } finally {
     await stage.stop();
   }

@@ -1,12 +1,20 @@
 import type { Bench } from '../bench.ts';
 import type { Rate } from '../load.ts';
 import { readProcessorMs } from '../process-figures.ts';
-import { atLeast, formatMicroseconds, formatMs, noAim, formatPerSecond, type PartResult, type Row } from '../result.ts';
+import {
+  atLeast,
+  formatMicroseconds,
+  formatMs,
+  noTarget,
+  formatPerSecond,
+  type PartResult,
+  type Row,
+} from '../result.ts';
 import { SHOTS, type ShotName, type Stage } from '../stage.ts';
 import { median } from '../statistics.ts';
 
 const CONNECTIONS = [1, 32, 256] as const;
-/** The number of connections that the aims apply to. */
+/** The number of connections that the targets apply to. */
 const MANY = 32;
 
 interface Slice extends Rate {
@@ -43,12 +51,12 @@ export async function load(bench: Bench): Promise<PartResult> {
     for (const [name, all] of slices) measured.push(summarizeSlices(name, connections, all));
   }
   const tables = CONNECTIONS.map((connections) => buildTable(measured, connections));
-  const ratio = getRate(measured, 'refused') / getRate(measured, 'bare with a round');
-  const figure = {
-    what: `refusals a second, ${MANY} callers at one etcd`,
-    value: `${ratio.toFixed(1)} times those of a bare Node server that asks etcd for each`,
+  const throughput = {
+    callers: MANY,
+    denialsPerSecond: getRate(measured, 'refused'),
+    barePerSecond: getRate(measured, 'bare with a round'),
   };
-  return { rows: buildRows(measured), tables, figures: [figure], data: { measured } };
+  return { rows: buildRows(measured), tables, figures: { throughput }, data: { measured } };
 }
 
 async function measureSlice(
@@ -87,7 +95,7 @@ function buildTable(measured: readonly Figures[], connections: number) {
       `${(one.generatorBusy * 100).toFixed(0)} %`,
     ]);
   const title = `Full load, ${connections} connection${connections === 1 ? '' : 's'}`;
-  const columns = ['request', 'rate', 'median', 'p99', 'processor time', 'generator busy'];
+  const columns = ['request', 'rate', 'median', 'p99', 'CPU time', 'generator busy'];
   return { title, columns, lines };
 }
 
@@ -100,12 +108,12 @@ function buildRows(measured: readonly Figures[]): readonly Row[] {
   const findRate = (name: ShotName): number => getRate(measured, name);
   return [
     atLeast(2.7, {
-      what: `refused, ${MANY} connections`,
+      what: `Denials per second with ${MANY} callers, relative to the baseline`,
       measured: formatPerSecond(findRate('refused')),
       against: `${formatPerSecond(findRate('bare with a round'))} bare node:https, a round each`,
       figure: findRate('refused') / findRate('bare with a round'),
     }),
-    noAim({
+    noTarget({
       what: `unguarded, ${MANY} connections`,
       measured: formatPerSecond(findRate('unguarded')),
       against: `${formatPerSecond(findRate('bare'))} bare node:https`,

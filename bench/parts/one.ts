@@ -1,6 +1,7 @@
 import type { Bench } from '../bench.ts';
+import type { Figures } from '../docs/results.ts';
 import { ONE_BY_ONE_COLUMNS, measureOneByOne, formatOneByOneCells, type OneByOne, type Timed } from '../one-by-one.ts';
-import { formatMs, noAim, formatPerSecond, type Figure, type PartResult, type Row, type Table } from '../result.ts';
+import { formatMs, noTarget, formatPerSecond, type PartResult, type Row, type Table } from '../result.ts';
 import { SHOTS } from '../stage.ts';
 
 type Measured = ReadonlyMap<Timed, OneByOne>;
@@ -25,16 +26,16 @@ export async function measureOne(bench: Bench): Promise<PartResult> {
   };
 }
 
-function buildFigures(measured: Measured): readonly Figure[] {
-  const formatTime = (name: Timed): string => formatMs(measured.get(name)?.medianMs ?? Number.NaN);
-  return [
-    {
-      what: 'refused deletion of the leader',
-      value: `${formatTime('refused')}; the same requests to etcd alone take ${formatTime('round')}`,
+function buildFigures(measured: Measured): Figures {
+  const getMs = (name: Timed): number => measured.get(name)?.medianMs ?? Number.NaN;
+  return {
+    reviewMs: {
+      leader: getMs('refused'),
+      follower: getMs('spared'),
+      unguarded: getMs('unguarded'),
+      etcdAlone: getMs('round'),
     },
-    { what: 'allowed deletion of a follower', value: formatTime('spared') },
-    { what: 'deletion of a pod without an EtcdGuard', value: formatTime('unguarded') },
-  ];
+  };
 }
 
 function buildTable(title: string, measured: Measured): Table {
@@ -45,7 +46,7 @@ function buildTable(title: string, measured: Measured): Table {
 function buildInTurnRow(measured: Measured): Row {
   const getMs = (name: Timed): number => measured.get(name)?.medianMs ?? Number.NaN;
   const base = getMs('round') + getMs('unguarded');
-  return noAim({
+  return noTarget({
     what: 'refused, one of each in turn',
     measured: formatMs(getMs('refused')),
     against: `${formatMs(base)} round + unguarded`,
@@ -57,25 +58,25 @@ function buildRows(measured: Measured): readonly Row[] {
   const getMs = (name: Timed): number => measured.get(name)?.medianMs ?? Number.NaN;
   const base = getMs('round') + getMs('unguarded');
   return [
-    noAim({
+    noTarget({
       what: 'refused, 1 connection',
       measured: formatMs(getMs('refused')),
       against: `${formatMs(base)} round + unguarded`,
       figure: getMs('refused') / base,
     }),
-    noAim({
+    noTarget({
       what: 'spared less a read, 1 connection',
       measured: `${formatMs(getMs('spared'))} - ${formatMs(getMs('read'))}`,
       against: `${formatMs(base)} round + unguarded`,
       figure: (getMs('spared') - getMs('read')) / base,
     }),
-    noAim({
+    noTarget({
       what: 'refused, 1 connection',
       measured: formatMs(getMs('refused')),
       against: `${formatMs(getMs('bare with a round'))} bare node:https with a round`,
       figure: getMs('refused') / getMs('bare with a round'),
     }),
-    noAim({
+    noTarget({
       what: 'unguarded, 1 connection',
       measured: formatPerSecond(1000 / getMs('unguarded')),
       against: `${formatPerSecond(1000 / getMs('bare'))} bare node:https`,

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { createTemporaryDirectory } from '../../test/harness/reaper.ts';
 import type { Bench } from '../bench.ts';
 import { Guard, type GuardOptions } from '../guard.ts';
-import { atMost, none, type PartResult } from '../result.ts';
+import { none, noTarget, type PartResult } from '../result.ts';
 import { median } from '../statistics.ts';
 
 /** Measures start-up time, alternating with a Node process that does nothing. Neither is pinned to a processor. */
@@ -23,25 +23,27 @@ export async function measureStartup(bench: Bench): Promise<PartResult> {
     bareNode.push(performance.now() - begin);
   }
   const { loaded, withKubernetesClient } = await listLoadedFiles(guardOptions);
+  const [readyMs, bareNodeMs] = [median(ready), median(bareNode)];
   const rows = [
-    atMost(500, {
-      what: 'ready after start',
-      measured: `${median(ready).toFixed(0)} ms`,
-      against: `${median(bareNode).toFixed(0)} ms for Node doing nothing`,
-      figure: median(ready),
+    // No target: even the ratio depends on the machine's disk and on the version of Node.
+    noTarget({
+      what: 'Time until it listens, relative to an empty Node.js script',
+      measured: `${readyMs.toFixed(0)} ms`,
+      against: `${bareNodeMs.toFixed(0)} ms for an empty script`,
+      figure: readyMs / bareNodeMs,
     }),
     none({
-      what: '@kubernetes/client-node',
+      what: 'Files of the Kubernetes client that are loaded in file mode',
       measured: withKubernetesClient.length === 0 ? 'not loaded' : 'loaded',
       against: `${loaded.length} files loaded`,
       figure: withKubernetesClient.length,
     }),
   ];
-  const figures = [{ what: 'start until ready', value: `${(median(ready) / 1_000).toFixed(2)} s` }];
+  const figures = { startup: { readyMs, bareNodeMs } };
   return { rows, tables: [], figures, data: { ready, bareNode, loaded, withKubernetesClient } };
 }
 
-/** A method of that client: names of methods survive minifying. */
+/** A method of that client. */
 const KUBERNETES_CLIENT = 'makeApiClient';
 
 async function listLoadedFiles(guardOptions: GuardOptions) {

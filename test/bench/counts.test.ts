@@ -3,7 +3,7 @@ import {
   countHurtWrites,
   countLeaderChanges,
   countLostWrites,
-  countSecondsWithoutQuorum,
+  countSecondsWithoutWrites,
   type Write,
 } from '../../bench/clients/counts.ts';
 
@@ -32,7 +32,7 @@ test('only a write that was acknowledged can be lost', () => {
   expect(countLostWrites(writes, new Set(['key-1', 'key-3']))).toBe(2);
 });
 
-describe('seconds without a quorum', () => {
+describe('seconds without acknowledged writes', () => {
   test.each<[string, (dueMs: number) => number | null, number]>([
     ['all writes succeed', (ms) => ms, 0],
     ['the writes to one member fail', (ms) => (ms % 300 === 0 ? null : ms), 0],
@@ -45,7 +45,7 @@ describe('seconds without a quorum', () => {
     ['the last write is slow', (ms) => (ms === 10_000 ? 12_000 : ms), 0],
     ['all writes fail', () => null, 10],
   ])('%s', (_, getAcknowledgedMs, seconds) => {
-    expect(countSecondsWithoutQuorum(buildWrites(getAcknowledgedMs))).toBe(seconds);
+    expect(countSecondsWithoutWrites(buildWrites(getAcknowledgedMs))).toBe(seconds);
   });
 });
 

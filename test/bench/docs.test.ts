@@ -1,44 +1,82 @@
 import { expect, test } from 'vitest';
-import { updatePage } from '../../bench/docs.ts';
-import { parseOptions } from '../../bench/options.ts';
-import type { PartName } from '../../bench/part-names.ts';
-import type { Measured, PartResult } from '../../bench/result.ts';
+import { LOST_NODE } from '../../bench/clients/faults.ts';
+import { updatePage } from '../../bench/docs/pages.ts';
+import { buildPassages } from '../../bench/docs/passages.ts';
+import { resultsSchema, type Results } from '../../bench/docs/results.ts';
+import { PART_NAMES } from '../../bench/part-names.ts';
+import { readPage } from '../harness/installation-pages.ts';
 
 const PAGE = `Before.
 
-<!-- bench: figures -->
+<!-- bench: crowd -->
 
-| | figure | \`npm run bench -- --only\` |
-|---|---|---|
-| start | old | \`startup\` |
-| leader | old | \`one\` |
-| follower | old | \`one\` |
-| hang | old | \`hang\` |
-
-<!-- bench: cost -->
-
-Old cost,
+Old figures,
 on two lines.
 
 After.
 `;
+const EMPTY: Results = {
+  isQuick: false,
+  parts: [...PART_NAMES],
+  machine: { cpus: 2, model: 'Test CPU', nodeVersion: '24.0.0', etcdVersion: '3.4.23' },
+  targets: [],
+  figures: {},
+};
 
-function measure(...parts: readonly [PartName, Partial<PartResult>][]): Measured {
-  const options = parseOptions([]);
-  if (options === null) throw new Error('no options');
-  const empty = { rows: [], tables: [], data: null };
-  const results = new Map(parts.map(([name, result]) => [name, { ...empty, ...result }]));
-  return { options, placement: '', limits: '', results };
+function readPassage(name: string, results: Partial<Results>): string | undefined {
+  return buildPassages({ ...EMPTY, ...results }).get(name);
 }
 
-test('a part replaces its own rows; those of parts that failed or did not run stay', () => {
-  const measured = measure(['one', { figures: [{ what: 'both', value: 'new' }] }], ['hang', {}]);
-  expect(updatePage(PAGE, measured)).toBe(
-    PAGE.replace('| leader | old | `one` |\n| follower | old |', '| both | new |'),
+test('a passage is replaced up to the next empty line', () => {
+  const page = updatePage(PAGE, { ...EMPTY, figures: { crowd: { clusters: 400, ms: 7_840, denied: 0 } } });
+  expect(page).toMatch(/^Before.\n\n<!-- bench: crowd -->\n\n\|.*\n\|.*\n\| 400 \| 7.8 s \| 0 \|\n\nAfter.\n$/);
+});
+
+test('the figures of a part that did not run stay, and the page says that they are older', () => {
+  expect(updatePage(PAGE, { ...EMPTY, parts: ['one'] })).toBe(PAGE);
+  expect(readPassage('machine', { parts: ['one'] })).toMatch(/`npm run bench -- --only one`.*an earlier run/s);
+});
+
+test('the old figures of a part that failed are removed', () => {
+  const page = updatePage(PAGE, EMPTY);
+  expect(page).not.toContain('Old figures');
+  expect(page).toContain('the `crowd` part of the benchmark failed');
+});
+
+test('the pages have one marker for each passage', () => {
+  const pages = readPage('README.md') + readPage('docs/performance.md');
+  const markers = pages.match(/(?<=^<!-- bench: )[\w-]+(?= -->\n\n.)/gm) ?? [];
+  expect(markers.toSorted()).toEqual([...buildPassages(EMPTY).keys()].toSorted());
+});
+
+test("the README's ratios are those of the milliseconds that it prints", () => {
+  const others = { noEtcd: 1, ownLeader: 1, ownFollower: 1, plainLabel: 1, labelWithLock: 1 };
+  const evictions = { plainEviction: 1, noEtcdEviction: 1, followerEviction: 1 };
+  const requestMs = { ...others, ...evictions, plainDelete: 4.36, leader: 30.44, follower: 47.52 };
+  expect(readPassage('cost', { figures: { requestMs } })).toMatch(
+    /takes 4.4 ms .* takes 30.4 ms \(6.9 times as long\).* takes 47.5 ms \(10.8 times as long\)/s,
   );
 });
 
-test('a passage is replaced up to the next empty line', () => {
-  const measured = measure(['apiserver', { passages: { cost: 'New cost.' } }]);
-  expect(updatePage(PAGE, measured)).toBe(PAGE.replace('Old cost,\non two lines.', 'New cost.'));
+test("the README names the comparison's etcd, the hardware, and the number of discarded runs", () => {
+  const counts = { leaderChanges: 0, hurtWrites: 0, secondsWithoutWrites: 0, lostWrites: 0, membersLeftDown: 0 };
+  const run = { ...counts, scenario: LOST_NODE.title, setting: 'etcd-guard', seconds: 1 } as const;
+  const runs = [true, false, true].map((isDiscarded) => ({ ...run, isDiscarded }));
+  const clients = { runs, etcdVersion: '3.5.30', kubernetesVersion: '1.34.3' };
+  expect(readPassage('comparison-runs', { figures: { clients } })).toMatch(
+    /2 CPUs \(Test CPU\).*etcd 3.5.30.*3 runs, 2 were discarded/s,
+  );
+});
+
+test('the docs list the targets that were missed, also from a saved run with a figure that is not a number', () => {
+  const targets = [
+    { what: 'Met', figure: 1, target: 'at most 2', met: true },
+    { what: 'Too slow', figure: 5.25, target: 'at most 5', met: false },
+    { what: 'All discarded', figure: Number.NaN, target: '0', met: false },
+  ];
+  const saved = resultsSchema.parse(JSON.parse(JSON.stringify({ ...EMPTY, targets })));
+  expect(readPassage('targets', saved)?.split('\n').slice(2)).toEqual([
+    '| Too slow | 5.25 | at most 5 |',
+    '| All discarded | no valid run | 0 |',
+  ]);
 });

@@ -1,27 +1,29 @@
 import { expect, test } from 'vitest';
-import { FAULT_SCENES, LOST_NODE, STALLED_DISK, STARVED_GUARD } from '../../bench/clients/faults.ts';
+import type { Run } from '../../bench/clients/discards.ts';
+import { FAULT_SCENARIOS, LOST_NODE, STALLED_DISK, STARVED_GUARD } from '../../bench/clients/faults.ts';
 import { SETTINGS } from '../../bench/clients/manifests.ts';
-import { SCENES } from '../../bench/clients/scenes.ts';
+import { SCENARIOS } from '../../bench/clients/scenarios.ts';
 import {
   describeRuns,
   formatAllCounts,
   formatHeadlines,
   formatSpread,
-  judge,
-  type Run,
+  formatDiscards,
 } from '../../bench/clients/summary.ts';
+import { judge } from '../../bench/clients/targets.ts';
 import { readPage } from '../harness/installation-pages.ts';
 
 const ZEROS = {
   leaderChanges: 0,
   hurtWrites: 0,
-  secondsWithoutQuorum: 0,
+  secondsWithoutWrites: 0,
   lostWrites: 0,
   membersLeftDown: 0,
   seconds: 1,
+  isDiscarded: false,
 };
-const CALM: readonly Run[] = [...SCENES, ...FAULT_SCENES].flatMap(({ title }) =>
-  SETTINGS.map((setting) => ({ ...ZEROS, scene: title, setting })),
+const CALM: readonly Run[] = [...SCENARIOS, ...FAULT_SCENARIOS].flatMap(({ title }) =>
+  SETTINGS.map((setting) => ({ ...ZEROS, scenario: title, setting })),
 );
 
 function listMissed(runs: readonly Run[]): string[] {
@@ -31,7 +33,7 @@ function listMissed(runs: readonly Run[]): string[] {
 }
 
 test.each([
-  [[], '-'],
+  [[], 'no valid run'],
   [[2, 2], '2'],
   [[0, 0, 1], '0.3 (0–1)'],
   [[900, 1_411], '1,156 (900–1,411)'],
@@ -40,61 +42,83 @@ test.each([
 });
 
 test.each([
-  ['rolling update, etcd-0 leads', 1],
-  ['rolling update, etcd-1 leads', 1],
-  ['rolling update, etcd-2 leads', 2],
-  ['all are evicted in turn, etcd-1 leads', 1],
-])('%s: one run with etcd-guard and more than %i leader changes misses the target', (scene, aim) => {
-  const run = { ...ZEROS, scene, setting: 'etcd-guard' } as const;
-  expect(listMissed([...CALM, { ...run, leaderChanges: aim }])).toEqual([]);
-  expect(listMissed([...CALM, { ...run, leaderChanges: aim + 1 }])).toEqual([
-    `with the guard, changes of leader: ${scene}`,
+  ['Rolling update while etcd-0 is the leader', 1],
+  ['Rolling update while etcd-1 is the leader', 1],
+  ['Rolling update while etcd-2 is the leader', 2],
+  ['All pods are evicted one by one while etcd-1 is the leader', 1],
+])('%s: one run with etcd-guard and more than %i leader changes misses the target', (scenario, target) => {
+  const run = { ...ZEROS, scenario, setting: 'etcd-guard' } as const;
+  expect(listMissed([...CALM, { ...run, leaderChanges: target }])).toEqual([]);
+  expect(listMissed([...CALM, { ...run, leaderChanges: target + 1 }])).toEqual([
+    `Worst run with etcd-guard, leader changes in "${scenario}"`,
   ]);
 });
 
 test('a lost write misses the target only in runs with etcd-guard', () => {
-  const run = { ...ZEROS, scene: 'all PVCs are deleted, then all pods', lostWrites: 1 };
+  const run = { ...ZEROS, scenario: 'All PVCs are deleted, then all pods', lostWrites: 1 };
   expect(listMissed([...CALM, { ...run, setting: 'PodDisruptionBudget' }])).toEqual([]);
   expect(listMissed([...CALM, { ...run, setting: 'etcd-guard' }])).toEqual([
-    'with the guard, acknowledged writes lost',
+    'Worst run with etcd-guard, acknowledged writes lost',
   ]);
 });
 
 test.each([
   // A review of 3 s, and the budget's spread of 1 s.
-  [LOST_NODE, 'secondsWithoutQuorum', [8, 9], 13, 'seconds without a quorum'],
-  [LOST_NODE, 'hurtWrites', [450, 500], 740, 'writes failed or slow'],
-  [LOST_NODE, 'membersLeftDown', [0, 0], 0, 'members left down'],
+  [LOST_NODE, 'secondsWithoutWrites', [8, 9], 13, 'seconds without acknowledged writes'],
+  [LOST_NODE, 'hurtWrites', [180, 200], 296, 'failed or slow writes'],
+  [LOST_NODE, 'membersLeftDown', [0, 0], 0, 'members still down at the end'],
   // In a drain a review costs the clients nothing.
-  [STALLED_DISK, 'hurtWrites', [0, 1], 12, 'writes failed or slow'],
-  [STALLED_DISK, 'secondsWithoutQuorum', [0, 0], 0, 'seconds without a quorum'],
-  [STARVED_GUARD, 'secondsWithoutQuorum', [0, 0], 0, 'seconds without a quorum'],
+  [STALLED_DISK, 'hurtWrites', [0, 1], 6, 'failed or slow writes'],
+  [STALLED_DISK, 'secondsWithoutWrites', [0, 0], 0, 'seconds without acknowledged writes'],
+  [STARVED_GUARD, 'secondsWithoutWrites', [0, 0], 0, 'seconds without acknowledged writes'],
 ] as const)(
   'case %#: a run with etcd-guard may exceed the PDB runs by their spread plus one review',
   ({ title }, count, budget, limit, label) => {
     const buildRun = (setting: Run['setting'], value: number): Run => ({
       ...ZEROS,
-      scene: title,
+      scenario: title,
       setting,
       [count]: value,
     });
     const others = [
-      ...CALM.filter((run) => run.scene !== title || run.setting !== 'PodDisruptionBudget'),
+      ...CALM.filter((run) => run.scenario !== title || run.setting !== 'PodDisruptionBudget'),
       ...budget.map((value) => buildRun('PodDisruptionBudget', value)),
     ];
     expect(listMissed([...others, buildRun('etcd-guard', limit)])).toEqual([]);
-    expect(listMissed([...others, buildRun('etcd-guard', limit + 1)])).toEqual([`with the guard, ${label}: ${title}`]);
+    expect(listMissed([...others, buildRun('etcd-guard', limit + 1)])).toEqual([
+      `Worst run with etcd-guard, ${label} in "${title}"`,
+    ]);
   },
 );
 
 test('the target is missed when there is no PDB run to compare with', () => {
   const runs = CALM.filter(({ setting }) => setting !== 'PodDisruptionBudget');
-  expect(listMissed(runs)).toContain(`with the guard, members left down: ${LOST_NODE.title}`);
+  expect(listMissed(runs)).toContain(
+    `Worst run with etcd-guard, members still down at the end in "${LOST_NODE.title}"`,
+  );
 });
 
-test('the number of runs ranges from the least played scene to the most played', () => {
-  expect(describeRuns(CALM)).toBe('1 run');
-  expect(describeRuns([...CALM, ...CALM, ...CALM.slice(1)])).toBe('2 to 3 runs');
+test('the number of runs ranges from the least played scenario to the most played', () => {
+  expect(describeRuns(CALM, 'all')).toBe('1 run');
+  expect(describeRuns([...CALM, ...CALM, ...CALM.slice(1)], 'all')).toBe('2 to 3 runs');
+});
+
+test.each(SETTINGS)('a discarded run with %s is counted as discarded, and changes no figure or target', (setting) => {
+  const stalled = { leaderChanges: 5, hurtWrites: 600, secondsWithoutWrites: 28, isDiscarded: true };
+  const runs = [...CALM, ...CALM.filter((run) => run.setting === setting).map((run) => ({ ...run, ...stalled }))];
+  const scenarios = CALM.length / SETTINGS.length;
+  expect(formatAllCounts(runs)).toBe(formatAllCounts(CALM));
+  expect(formatHeadlines(runs)).toBe(formatHeadlines(CALM));
+  expect(describeRuns(runs, 'all')).toBe('1 run');
+  expect(judge(runs).map(({ figure, target }) => [figure, target])).toEqual(
+    judge(CALM).map(({ figure, target }) => [figure, target]),
+  );
+  expect(formatDiscards(runs)).toContain(`| ${setting} | ${2 * scenarios} | ${scenarios} |`);
+});
+
+test('a lost write misses the target even in a discarded run', () => {
+  const run = { ...ZEROS, scenario: LOST_NODE.title, setting: 'etcd-guard', lostWrites: 1, isDiscarded: true } as const;
+  expect(listMissed([...CALM, run])).toEqual(['Worst run with etcd-guard, acknowledged writes lost']);
 });
 
 test('no target is met without runs', () => {
@@ -102,30 +126,30 @@ test('no target is met without runs', () => {
 });
 
 test('the tables have a column for each setting, and omit only rows that are all 0', () => {
-  const scene = 'the leader is deleted';
+  const scenario = "The leader's pod is deleted";
   const runs: Run[] = [
     ...CALM,
-    { ...ZEROS, scene, setting: 'nothing', leaderChanges: 1 },
-    { ...ZEROS, scene, setting: 'etcd-guard', hurtWrites: 4 },
+    { ...ZEROS, scenario, setting: 'no protection', leaderChanges: 1 },
+    { ...ZEROS, scenario, setting: 'etcd-guard', hurtWrites: 4 },
   ];
   expect(formatAllCounts(runs).split('\n').slice(0, 5)).toEqual([
-    '| scene | counted | nothing | PodDisruptionBudget | etcd-guard |',
+    '| Scenario | Measurement | No protection | PodDisruptionBudget | etcd-guard |',
     '|---|---|---|---|---|',
-    '| no pod goes | each count | 0 | 0 | 0 |',
-    '| the leader is deleted | changes of leader | 0.5 (0–1) | 0 | 0 |',
-    '| | writes failed or slow | 0 | 0 | 2 (0–4) |',
+    '| No pod is deleted (baseline) | all measurements | 0 | 0 | 0 |',
+    `| ${scenario} | leader changes | 0.5 (0–1) | 0 | 0 |`,
+    '| | failed or slow writes | 0 | 0 | 2 (0–4) |',
   ]);
-  expect(formatHeadlines(runs)).toContain(`| ${scene} | writes failed or slow | 0 | 0 | 2 |`);
+  expect(formatHeadlines(runs)).toContain(`| ${scenario} | failed or slow writes | 0 | 0 | 2 |`);
 });
 
 test.each([
-  ['the leader is deleted', { hurtWrites: 1 }, 'writes failed or slow | <1'],
-  ['the leader is deleted', { hurtWrites: 2 }, 'writes failed or slow | 1'],
-  ['all PVCs are deleted, then all pods', { lostWrites: 1 }, 'acknowledged writes lost | <1'],
-  [LOST_NODE.title, { secondsWithoutQuorum: 1 }, 'seconds without a quorum | 0.5'],
-])("the README's table has no fractions of a write: %s, %j in one of two runs", (scene, counts, cells) => {
-  const runs: Run[] = [...CALM, { ...ZEROS, ...counts, scene, setting: 'nothing' }];
-  expect(formatHeadlines(runs)).toContain(`| ${scene} | ${cells} | 0 | 0 |`);
+  ["The leader's pod is deleted", { hurtWrites: 1 }, 'failed or slow writes | <1'],
+  ["The leader's pod is deleted", { hurtWrites: 2 }, 'failed or slow writes | 1'],
+  ['All PVCs are deleted, then all pods', { lostWrites: 1 }, 'acknowledged writes lost | <1'],
+  [LOST_NODE.title, { secondsWithoutWrites: 1 }, 'seconds without acknowledged writes | 0.5'],
+])("the README's table has no fractions of a write: %s, %j in one of two runs", (scenario, counts, cells) => {
+  const runs: Run[] = [...CALM, { ...ZEROS, ...counts, scenario, setting: 'no protection' }];
+  expect(formatHeadlines(runs)).toContain(`| ${scenario} | ${cells} | 0 | 0 |`);
 });
 
 test("the README's table has the rows that the bench writes, among them the one that etcd-guard loses", () => {

@@ -4,15 +4,15 @@ import { PODS } from './manifests.ts';
 import type { Etcd } from './world.ts';
 
 /** Something that is done to a healthy etcd while its clients write. */
-export interface Scene {
+export interface Scenario {
   /** Markdown. */
   readonly title: string;
   /** Who leads at the start. */
   readonly leader: string;
   readonly getsSigterm: boolean;
-  /** The aim with the guard: the fewest changes of leader there can be. Null if there is no aim. */
+  /** The target with the guard: the fewest leader changes there can be. Null if there is no target. */
   readonly leaderChanges: number | null;
-  /** The count that the README shows, if it shows this scene. */
+  /** The count that the README shows, if it shows this scenario. */
   readonly headline?: keyof Counts;
   /** Runs before the clients begin to write. */
   readonly prepare?: (etcd: Etcd) => Promise<void>;
@@ -23,13 +23,13 @@ export interface Scene {
 const [FIRST, SECOND, LAST] = PODS;
 const DEFAULTS = { leader: FIRST, getsSigterm: true };
 
-function replaceAtOnce(pods: readonly string[], how: 'delete' | 'evict'): Scene['play'] {
+function replaceAtOnce(pods: readonly string[], how: 'delete' | 'evict'): Scenario['play'] {
   return ({ namespace }) => Promise.all(pods.map((pod) => namespace.replace(pod, how)));
 }
 
-function buildRollouts(getsSigterm: boolean): Scene[] {
+function buildRollouts(getsSigterm: boolean): Scenario[] {
   return PODS.map((leader) => ({
-    title: `rolling update, ${leader} leads${getsSigterm ? '' : ', no SIGTERM'}`,
+    title: `Rolling update while ${leader} is the leader${getsSigterm ? '' : ', and etcd gets no SIGTERM'}`,
     leader,
     getsSigterm,
     // The last pod goes first, when there is no updated member to hand over to.
@@ -39,19 +39,19 @@ function buildRollouts(getsSigterm: boolean): Scene[] {
 }
 
 /** In the order in which one etcd goes through them. */
-export const SCENES: readonly Scene[] = [
+export const SCENARIOS: readonly Scenario[] = [
   // Shows what the etcds beside it do to the counts.
-  { ...DEFAULTS, title: 'no pod goes', leaderChanges: 0, play: () => sleep(2_000) },
+  { ...DEFAULTS, title: 'No pod is deleted (baseline)', leaderChanges: 0, play: () => sleep(2_000) },
   {
     ...DEFAULTS,
-    title: 'the leader is deleted',
+    title: "The leader's pod is deleted",
     leaderChanges: 1,
     headline: 'hurtWrites',
     play: replaceAtOnce([FIRST], 'delete'),
   },
   {
     ...DEFAULTS,
-    title: 'the leader is deleted, no SIGTERM',
+    title: "The leader's pod is deleted, and etcd gets no SIGTERM",
     getsSigterm: false,
     leaderChanges: 1,
     headline: 'hurtWrites',
@@ -59,20 +59,20 @@ export const SCENES: readonly Scene[] = [
   },
   {
     ...DEFAULTS,
-    title: 'both followers are deleted at once',
+    title: 'Both followers are deleted at once',
     leaderChanges: 0,
-    headline: 'secondsWithoutQuorum',
+    headline: 'secondsWithoutWrites',
     play: replaceAtOnce([SECOND, LAST], 'delete'),
   },
   {
     ...DEFAULTS,
-    title: 'both followers are evicted at once',
+    title: 'Both followers are evicted at once',
     leaderChanges: 0,
     play: replaceAtOnce([SECOND, LAST], 'evict'),
   },
   {
     ...DEFAULTS,
-    title: `all are evicted in turn, ${SECOND} leads`,
+    title: `All pods are evicted one by one while ${SECOND} is the leader`,
     leader: SECOND,
     leaderChanges: 1,
     async play({ namespace }) {
@@ -84,7 +84,7 @@ export const SCENES: readonly Scene[] = [
   // Last, as it may leave another etcd than there was.
   {
     ...DEFAULTS,
-    title: 'all PVCs are deleted, then all pods',
+    title: 'All PVCs are deleted, then all pods',
     leaderChanges: null,
     headline: 'lostWrites',
     async play(etcd) {

@@ -1,0 +1,147 @@
+import { formatDecimal, formatRatio, formatTable } from './markdown.ts';
+import type { Figures } from './results.ts';
+
+type All = { readonly [Name in keyof Figures]-?: NonNullable<Figures[Name]> };
+
+/** Returns the README's sentences. */
+export function describeCost({ plainDelete, leader, follower }: All['requestMs']): string {
+  const describe = (ms: number): string => `${formatMs(ms, 1)} (${formatRatio(ms, plainDelete, 1)} times as long)`;
+  return [
+    `Measured at the API server, deleting a pod takes ${formatMs(plainDelete, 1)} without a webhook.`,
+    `With etcd-guard, a denied deletion of the leader takes ${describe(leader)},`,
+    `and an allowed deletion of a follower takes ${describe(follower)}.`,
+    'See [the command and the hardware](docs/performance.md#what-it-costs).',
+  ].join('\n');
+}
+
+export function formatRequests(ms: All['requestMs']): string {
+  const lines = [
+    ['Delete a pod that does not look like etcd', ms.noEtcd, ms.plainDelete],
+    ['Delete the leader (denied), with auto-protect', ms.leader, ms.plainDelete],
+    ['Delete a follower (allowed), with auto-protect', ms.follower, ms.plainDelete],
+    ['Delete the leader (denied), with an EtcdGuard that you wrote', ms.ownLeader, ms.plainDelete],
+    ['Delete a follower (allowed), with an EtcdGuard that you wrote', ms.ownFollower, ms.plainDelete],
+    ['Evict a pod that is not etcd', ms.noEtcdEviction, ms.plainEviction],
+    ['Evict a follower (allowed), with auto-protect', ms.followerEviction, ms.plainEviction],
+    ['Label a ConfigMap in a namespace that has an ExclusiveLock', ms.labelWithLock, ms.plainLabel],
+  ] as const;
+  return formatTable(
+    ['Request', 'With etcd-guard', 'Without a webhook', 'Ratio'],
+    lines.map(([what, time, plain]) => [what, formatMs(time, 1), formatMs(plain, 1), formatRatio(time, plain, 1)]),
+  );
+}
+
+export function formatEvictions({ other, member }: All['evictions']): string {
+  const lines = [
+    ['A pod that is not etcd', other],
+    ['A follower', member],
+  ] as const;
+  return formatTable(
+    ['Evicted pod', 'API calls', 'CPU time'],
+    lines.map(([what, { calls, processorMs }]) => [what, formatDecimal(calls), formatMs(processorMs, 1)]),
+  );
+}
+
+export function formatDrain({ pods, millicores, withLease, withoutLease }: All['evictions']): string {
+  const lines = [
+    ['Holds the Lease', withLease],
+    ['Does not hold the Lease', withoutLease],
+  ] as const;
+  return formatTable(
+    [`Replica, limited to ${millicores}m of CPU`, `Time for ${pods} evictions`, 'CPU time', 'Denied or not reviewed'],
+    lines.map(([what, { seconds, processorMs, failed }]) => [
+      what,
+      formatSeconds(seconds * 1_000),
+      formatMs(processorMs),
+      formatDecimal(failed),
+    ]),
+  );
+}
+
+export function formatReviews({ leader, follower, unguarded, etcdAlone }: All['reviewMs']): string {
+  return formatTable(
+    ['Request', 'Time, excluding the API server'],
+    [
+      ['Review that denies deleting the leader', formatMs(leader, 2)],
+      ["Baseline: that review's requests to etcd, sent without etcd-guard", formatMs(etcdAlone, 2)],
+      ['Review that allows deleting a follower (dry run)', formatMs(follower, 2)],
+      ['Review of a pod that has no EtcdGuard', formatMs(unguarded, 2)],
+    ],
+  );
+}
+
+export function formatThroughput({ callers, denialsPerSecond, barePerSecond }: All['throughput']): string {
+  return formatTable(
+    ['Concurrent callers', 'etcd-guard, denials per second', 'Baseline, responses per second', 'Ratio'],
+    [
+      [
+        ...[callers, denialsPerSecond, barePerSecond].map((value) => formatDecimal(value)),
+        formatRatio(denialsPerSecond, barePerSecond, 0),
+      ],
+    ],
+  );
+}
+
+export function formatHang({ leader, follower, crowded, transfer }: All['hangMs']): string {
+  return formatTable(
+    ['Review', 'Longest time'],
+    [
+      ['Deleting the leader (denied)', formatSeconds(leader)],
+      ['Deleting a follower (allowed)', formatSeconds(follower)],
+      ['Both kinds, from 32 concurrent callers (99th percentile)', formatSeconds(crowded)],
+      ['Deleting the leader, with a leadership transfer', formatSeconds(transfer)],
+    ],
+  );
+}
+
+export function formatCrowd({ clusters, ms, denied }: All['crowd']): string {
+  return formatTable(
+    ['Simultaneous reviews', 'Time until all are answered', 'Denied, although the member is healthy'],
+    [[formatDecimal(clusters), formatSeconds(ms), formatDecimal(denied)]],
+  );
+}
+
+export function formatStartup({ readyMs, bareNodeMs }: All['startup']): string {
+  return formatTable(
+    ['etcd-guard starts listening', 'Baseline: Node.js runs an empty script', 'Ratio'],
+    [[formatMs(readyMs), formatMs(bareNodeMs), formatRatio(readyMs, bareNodeMs, 0)]],
+  );
+}
+
+export function formatGrowth(measured: All['growthFromFile']): string {
+  return formatTable(
+    ['EtcdGuards', 'Memory when idle', 'Memory after load', 'CPU when idle'],
+    measured.map(({ guards, idleMiB, afterLoadMiB, idlePercent }) => [
+      formatDecimal(guards),
+      formatMiB(idleMiB),
+      formatMiB(afterLoadMiB),
+      `${formatDecimal(idlePercent)}% of one CPU`,
+    ]),
+  );
+}
+
+export function formatAutoProtect(figures: All['autoProtect']): string {
+  const { allEtcds, crowdedEtcds, otherPods, peakMiB, crowdedMiB, stallMs, claimCalls } = figures;
+  const crowded = `${crowdedEtcds} etcd clusters and ${formatDecimal(otherPods)} other pods in one namespace`;
+  return formatTable(
+    ['Setup', 'Measurement', 'Result'],
+    [
+      [`${allEtcds} etcd clusters in total`, 'peak memory', formatMiB(peakMiB)],
+      [crowded, 'peak memory', formatMiB(crowdedMiB)],
+      ['', 'longest wait for a health check while the EtcdGuards are created', formatMs(stallMs)],
+      ['', "API calls to review the deletion of another database's PVC", formatDecimal(claimCalls)],
+    ],
+  );
+}
+
+function formatMs(ms: number, digits = 0): string {
+  return `${formatDecimal(ms, digits)} ms`;
+}
+
+function formatSeconds(ms: number): string {
+  return `${formatDecimal(ms / 1_000, 1)} s`;
+}
+
+function formatMiB(mib: number): string {
+  return `${formatDecimal(mib)} MiB`;
+}

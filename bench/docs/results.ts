@@ -1,0 +1,83 @@
+import { z } from 'zod';
+import { SETTINGS } from '../clients/manifests.ts';
+import { PART_NAMES } from '../part-names.ts';
+
+/** JSON has null for a figure that could not be measured. */
+const figure = z.union([z.number(), z.nan(), z.null().transform(() => Number.NaN)]);
+
+function buildFigures<const Name extends string>(...names: readonly [Name, ...Name[]]) {
+  return z.record(z.enum(names), figure);
+}
+
+const run = z.object({
+  scenario: z.string(),
+  setting: z.enum(SETTINGS),
+  seconds: figure,
+  isDiscarded: z.boolean(),
+  leaderChanges: figure,
+  hurtWrites: figure,
+  secondsWithoutWrites: figure,
+  lostWrites: figure,
+  membersLeftDown: figure,
+});
+const evictionCost = buildFigures('calls', 'processorMs');
+const burst = buildFigures('seconds', 'processorMs', 'failed');
+const growth = z.array(buildFigures('guards', 'idlePercent', 'idleMiB', 'afterLoadMiB'));
+
+const figuresSchema = z
+  .object({
+    clients: z.object({ runs: z.array(run), etcdVersion: z.string(), kubernetesVersion: z.string() }),
+    startup: buildFigures('readyMs', 'bareNodeMs'),
+    reviewMs: buildFigures('leader', 'follower', 'unguarded', 'etcdAlone'),
+    throughput: buildFigures('callers', 'denialsPerSecond', 'barePerSecond'),
+    requestMs: buildFigures(
+      'plainDelete',
+      'noEtcd',
+      'leader',
+      'follower',
+      'ownLeader',
+      'ownFollower',
+      'plainEviction',
+      'noEtcdEviction',
+      'followerEviction',
+      'plainLabel',
+      'labelWithLock',
+    ),
+    evictions: z.object({
+      other: evictionCost,
+      member: evictionCost,
+      pods: figure,
+      millicores: figure,
+      withLease: burst,
+      withoutLease: burst,
+    }),
+    hangMs: buildFigures('leader', 'follower', 'crowded', 'transfer'),
+    crowd: buildFigures('clusters', 'ms', 'denied'),
+    growthFromFile: growth,
+    growthInCluster: growth,
+    autoProtect: buildFigures(
+      'allEtcds',
+      'crowdedEtcds',
+      'otherPods',
+      'peakMiB',
+      'crowdedMiB',
+      'stallMs',
+      'claimCalls',
+    ),
+  })
+  .partial();
+
+/** The numbers that the docs show, without any wording. Those of a part that failed or did not run are missing. */
+export type Figures = z.infer<typeof figuresSchema>;
+
+export const resultsSchema = z.object({
+  isQuick: z.boolean(),
+  /** The parts that ran, including those that failed. */
+  parts: z.array(z.enum(PART_NAMES)),
+  machine: z.object({ cpus: z.int(), model: z.string(), nodeVersion: z.string(), etcdVersion: z.string() }),
+  targets: z.array(z.object({ what: z.string(), figure, target: z.string(), met: z.boolean() })),
+  figures: figuresSchema,
+});
+
+/** All that the docs are generated from. It is saved as JSON, so that their wording can change without a new run. */
+export type Results = z.infer<typeof resultsSchema>;
