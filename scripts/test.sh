@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Fetches the programs that the chosen tests need, and runs those tests.
 #
-#   scripts/test.sh            check, unit, naive and main: under five minutes on two cores
+#   scripts/test.sh            check, unit, naive and main: five to eight minutes on two cores
 #   scripts/test.sh ci         what CI runs for each change: all but oldest, cluster and the nightly tests
 #   scripts/test.sh all        every part, as each night; `cluster` only with --context
 #   scripts/test.sh PART...    the named parts

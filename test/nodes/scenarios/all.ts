@@ -4,4 +4,5 @@ import { OUTAGES } from './outages.ts';
 import { REPAIRS } from './repairs.ts';
 import { ROLLOUTS } from './rollouts.ts';
 
+/** Outages come last: they leave the API server with dead connections, on which a drain would abort. */
 export const SCENARIOS: readonly Scenario[] = [...DRAINS, ROLLOUTS, ...OUTAGES, ...REPAIRS];
