@@ -1,4 +1,5 @@
-# `scripts/test.sh ci` for each change, `all` each night, and the image. e2e-minikube.yml has the whole cluster.
+# `scripts/test.sh ci` for each change, `all` each night and for each release, and the image.
+# e2e-minikube.yml has the whole cluster.
 # Actions are pinned by commit; the comment behind it names the tag, and Renovate moves both.
 name: CI
 
@@ -9,6 +10,8 @@ on:
   schedule:
     - cron: '23 2 * * *'
   workflow_dispatch:
+  # Called by release.yml.
+  workflow_call:
 
 permissions:
   contents: read
@@ -22,7 +25,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     env:
-      PARTS: ${{ github.event_name == 'schedule' && 'all' || 'ci' }}
+      PARTS: ${{ (github.event_name == 'schedule' || github.ref_type == 'tag') && 'all' || 'ci' }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:

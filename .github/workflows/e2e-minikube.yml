@@ -30,6 +30,8 @@ on:
   schedule:
     - cron: '17 4 * * *'
   workflow_dispatch:
+  # Called by release.yml.
+  workflow_call:
 
 permissions:
   contents: read

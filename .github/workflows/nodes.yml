@@ -6,6 +6,8 @@ on:
   schedule:
     - cron: '41 3 * * *'
   workflow_dispatch:
+  # Called by release.yml.
+  workflow_call:
 
 permissions:
   contents: read

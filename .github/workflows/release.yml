@@ -12,6 +12,25 @@ concurrency:
   group: release-${{ github.ref }}
 
 jobs:
+  # Nothing is published before all tests have passed on the tag, including the nightly ones.
+  tests:
+    name: tests
+    uses: ./.github/workflows/ci.yml
+    permissions:
+      contents: read
+
+  cluster:
+    name: cluster
+    uses: ./.github/workflows/e2e-minikube.yml
+    permissions:
+      contents: read
+
+  nodes:
+    name: nodes
+    uses: ./.github/workflows/nodes.yml
+    permissions:
+      contents: read
+
   check:
     name: check
     runs-on: ubuntu-24.04
@@ -43,8 +62,7 @@ jobs:
           echo "repository=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_OUTPUT"
           echo "version=$version" >>"$GITHUB_OUTPUT"
           echo "source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME" >>"$GITHUB_OUTPUT"
-      - name: scripts/test.sh
-        run: scripts/test.sh check audit unit
+      - run: npm ci
       - name: What the bundle is made of
         run: npm run --silent sbom >etcd-guard.spdx.json
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
@@ -70,7 +88,7 @@ jobs:
 
   image:
     name: image
-    needs: check
+    needs: [tests, cluster, nodes, check]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     permissions:

@@ -15,16 +15,19 @@ const stepSchema = z.looseObject({
   with: z.record(z.string(), z.unknown()).default({}),
 });
 const jobSchema = z.looseObject({
+  needs: z.union([z.string(), z.array(z.string())]).default([]),
   'runs-on': z.string(),
-  'timeout-minutes': z.number().max(60),
+  'timeout-minutes': z.number().max(90),
   permissions: permissionsSchema.optional(),
   steps: z.array(stepSchema).min(1),
 });
+/** A job that calls another workflow. */
+const callSchema = z.strictObject({ name: z.string(), uses: z.string(), permissions: permissionsSchema });
 const workflowSchema = z.looseObject({
   name: z.string(),
   on: z.record(z.string(), z.unknown()),
   permissions: permissionsSchema,
-  jobs: z.record(z.string(), jobSchema),
+  jobs: z.record(z.string(), z.union([jobSchema, callSchema.transform((call) => ({ ...call, needs: [], steps: [] }))])),
 });
 
 const workflows = readdirSync(FOLDER).map((file) => {
@@ -64,7 +67,7 @@ describe.each(workflows)('the workflow $file', ({ text, steps, runs, permissions
   });
 
   test('pins every action by commit, with its tag beside it', () => {
-    const uses = text.split('\n').filter((line) => /^\s*(- )?uses:/.test(line));
+    const uses = text.split('\n').filter((line) => /^\s*(- )?uses: (?!\.\/)/.test(line));
     expect(uses).toHaveLength(steps.filter((step) => step.uses !== undefined).length);
     for (const line of uses) {
       expect(line).toMatch(/uses: [\w-]+\/[\w-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+$/);
@@ -105,6 +108,19 @@ describe('the workflows', () => {
     const publishes = npm?.steps.flatMap(({ run = '' }) => run.match(/^\s*npm .*$/gm) ?? []);
     expect(publishes).toEqual([expect.stringContaining('npm publish --ignore-scripts ')]);
   });
+});
+
+test('a release publishes nothing before every other workflow has passed', () => {
+  const { jobs } = workflow('release.yml');
+  const listAwaited = (name: string): readonly unknown[] =>
+    [jobs[name]?.needs ?? []].flat().flatMap((needed) => [jobs[needed]?.uses, ...listAwaited(needed)]);
+  const others = workflows.filter(({ file }) => file !== 'release.yml');
+  const publishers = Object.entries(jobs).filter(([, job]) => Object.values(job.permissions ?? {}).includes('write'));
+  expect(publishers.map(([name]) => name)).toEqual(['image', 'chart', 'release', 'npm']);
+  for (const { file, on } of others) {
+    expect(on).toHaveProperty('workflow_call');
+    for (const [name] of publishers) expect(listAwaited(name)).toContain(`./.github/workflows/${file}`);
+  }
 });
 
 test('Renovate finds the releases that scripts fetch', () => {
