@@ -8,8 +8,10 @@
 #   --no-kubernetes    posts the reviews that an API server would send, even if there is one
 #   --help             this text
 #
-# The first run installs npm packages, builds, and fetches etcd if there is none. The demo's own processes and
-# files are removed when it ends, also after a failure. Exit code: 0 if all steps passed, 1 if one failed.
+# The first run installs npm packages, builds, and fetches etcd if there is none. If that requires sudo or a package
+# manager, the script asks on a terminal, and otherwise prints the command. Root is not asked in a container or without
+# a terminal. The demo's own processes and files are removed when it ends, also after a failure.
+# Exit code: 0 if all steps passed, 1 if one failed.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"

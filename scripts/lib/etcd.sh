@@ -10,17 +10,18 @@ etcd_release_url="${ETCD_DOWNLOAD:-https://github.com/etcd-io/etcd/releases/down
 etcd_keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 
 # setup_etcd: puts etcd and etcdctl 3.4 or newer in the PATH. Tries in this order: the PATH, the cache,
-# the archive of Debian or Ubuntu (unpacked, not installed), dnf, brew, the official release.
+# the archive of Debian or Ubuntu (unpacked, not installed), the official release, and with consent dnf and brew.
 setup_etcd() {
   local dir way why=''
   etcd_is_in_path && return
   for dir in "$programs"/etcd-*; do
     etcd_use "$dir" && return
   done
-  for way in debian dnf brew release; do
-    if why="$("etcd_from_$way")"; then
-      etcd_is_in_path || etcd_use "$programs/etcd-$way" && return
-    fi
+  for way in debian release; do
+    why="$("etcd_from_$way")" && etcd_use "$programs/etcd-$way" && return
+  done
+  for way in dnf brew; do
+    "etcd_from_$way" && etcd_is_in_path && return
   done
   setup_say "no etcd 3.4 or newer: not in the PATH, nor from a package manager, and $why"
   return 1
@@ -46,7 +47,7 @@ etcd_from_debian() {
 
 etcd_unpack_debian() {
   # Fresh containers have no package lists.
-  etcd_apt_download || { etcd_as_root apt-get -qq update && etcd_apt_download; } || return 1
+  etcd_apt_download || { setup_change_system_as_root apt-get -qq update && etcd_apt_download; } || return 1
   etcd_unpack_packages
 }
 
@@ -94,26 +95,10 @@ etcd_debian_mirrors() {
     awk '$2 == "main" && $1 !~ /security/ && !seen[$1]++ { print $1 }'
 }
 
-etcd_from_dnf() {
-  command -v dnf >/dev/null || return 1
-  setup_say 'installing etcd with dnf'
-  etcd_as_root dnf install -y -q etcd >/dev/null 2>&1 </dev/null
-}
+etcd_from_dnf() { command -v dnf >/dev/null && setup_change_system_as_root dnf install -y -q etcd; }
 
 etcd_from_brew() {
-  command -v brew >/dev/null || return 1
-  setup_say 'installing etcd with brew'
-  HOMEBREW_NO_AUTO_UPDATE=1 brew install --quiet etcd >/dev/null 2>&1 </dev/null
-}
-
-etcd_as_root() {
-  if [ "$(id -u)" -eq 0 ]; then
-    "$@"
-  elif command -v sudo >/dev/null; then
-    sudo -n "$@" 2>/dev/null
-  else
-    return 1
-  fi
+  command -v brew >/dev/null && HOMEBREW_NO_AUTO_UPDATE=1 setup_change_system brew install --quiet etcd
 }
 
 # etcd_from_release [NAME]: downloads the official release into the cache as NAME, or prints why it failed.

@@ -15,6 +15,39 @@ setup_usage() {
   esac
 }
 
+# setup_confirm COMMAND...: succeeds if this command, which changes the system, may run. On a terminal it asks.
+# Otherwise it prints the command and fails. Root is asked only if somebody is likely to be there to answer.
+setup_confirm() {
+  local answer=''
+  if [ "$(id -u)" -eq 0 ] && { ! setup_is_interactive || setup_is_in_container; }; then
+    setup_say "running $*"
+    return
+  fi
+  if setup_is_interactive; then
+    # shellcheck disable=SC2016  # the backticks are quotation marks
+    printf '%s: run `%s`? [y/N] ' "${0##*/}" "$*" >&2
+    read -r answer || echo >&2
+  fi
+  case "$answer" in
+    [yY] | [yY][eE][sS]) ;;
+    *) setup_say "not run without your consent; to run it yourself: $*"; return 1 ;;
+  esac
+}
+
+setup_is_interactive() { [ -t 0 ] && [ -t 2 ] && [ -z "${CI:-}" ]; }
+
+setup_is_in_container() {
+  [ -e /.dockerenv ] || [ -e /run/.containerenv ] || [ -n "${container:-}${KUBERNETES_SERVICE_HOST:-}" ]
+}
+
+# setup_change_system COMMAND...: runs the command if setup_confirm allows it.
+setup_change_system() { setup_confirm "$@" && "$@" >&2 </dev/null; }
+
+# setup_change_system_as_root COMMAND...: the same, with sudo for other users than root.
+setup_change_system_as_root() {
+  if [ "$(id -u)" -eq 0 ]; then setup_change_system "$@"; else setup_change_system sudo "$@"; fi
+}
+
 # A plain user's PATH on Debian has no sbin, where etcd may be.
 PATH="$PATH:/usr/local/sbin:/usr/sbin"
 
@@ -80,7 +113,7 @@ setup_modules_are_current() {
       process.exit(Object.entries(packages("package-lock.json")).every(same) ? 0 : 1);' 2>/dev/null
 }
 
-# setup_programs PROGRAM...: installs those that are missing from the system's packages,
+# setup_programs PROGRAM...: installs those that are missing from the system's packages (see setup_confirm),
 # or says how to get them and returns 1.
 setup_programs() {
   local name missing='' packages=''
@@ -90,15 +123,13 @@ setup_programs() {
   [ -n "$missing" ] || return 0
   if command -v apt-get >/dev/null; then
     packages="$(setup_list_packages apt "$missing")"
-    if [ "$(id -u)" -eq 0 ]; then
-      setup_say "installing$packages"
+    if [ "$(id -u)" -eq 0 ] && setup_confirm "apt-get install$packages"; then
       setup_apt_install "$packages" >&2 || setup_say "apt-get could not install$packages"
     fi
   elif command -v brew >/dev/null; then
     packages="$(setup_list_packages brew "$missing")"
-    setup_say "installing$packages"
     # shellcheck disable=SC2086  # a list of words
-    brew install --quiet $packages >&2 || setup_say "brew could not install$packages"
+    setup_change_system brew install --quiet $packages || true
   fi
   setup_report_missing "$missing" "$packages"
 }

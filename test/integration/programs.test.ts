@@ -151,6 +151,56 @@ describe('with etcd 3.3 in the PATH and in the system’s packages', () => {
   });
 });
 
+describe.each([
+  ['dnf', 'setup_etcd', 'sudo dnf install -y -q etcd'],
+  ['brew', 'setup_etcd', 'brew install --quiet etcd'],
+  ['brew', 'setup_programs absent', 'brew install --quiet absent'],
+  ['apt-get', 'setup_etcd', 'sudo apt-get -qq update'],
+])('with %s, %s', (manager, step, command) => {
+  const TOOLS = ['bash', 'sh', 'uname', 'tr', 'sed', 'mkdir', 'mktemp', 'rm'];
+
+  /** Returns the output and the calls that would change the system. With an `answer`, it runs on a terminal. */
+  async function setUp({ uid, answer, variables = '' }: { uid: number; answer?: string; variables?: string }) {
+    const [bin, calls, script] = [join(scratch, 'system'), join(scratch, 'calls'), join(scratch, 'setup')];
+    await writeFile(calls, '');
+    await stubProgram(join(bin, 'id'), `echo ${uid}`);
+    for (const name of [manager, 'sudo', 'curl', 'dpkg-deb'])
+      await stubProgram(join(bin, name), `echo "${name} $*" >>${calls}; exit 1`);
+    await run(`ln -s $(command -v ${TOOLS.join(' ')}) ${bin}`);
+    // The PATH has no real package manager.
+    await stubProgram(
+      script,
+      `root=$PWD; . scripts/lib/setup.sh; . scripts/lib/etcd.sh; unset CI; PATH=${bin} ${variables}; ${step}`,
+    );
+    const terminal = process.platform === 'darwin' ? `script -q /dev/null ${script}` : `script -qc ${script} /dev/null`;
+    const { stdout, stderr } = await run(answer === undefined ? script : `echo ${answer} | ${terminal}`);
+    const changes = (await readFile(calls, 'utf8')).split('\n').filter((call) => / (install|update)\b/.test(call));
+    return { output: stdout + stderr, changes };
+  }
+
+  test('only prints the command without a terminal', async () => {
+    expect(await setUp({ uid: 1000 })).toEqual({ output: expect.stringContaining(command), changes: [] });
+  });
+
+  test.each([
+    ['y', [command]],
+    ['n', []],
+    ['', []],
+  ])('asks on a terminal, and respects the answer "%s"', async (answer, changes) => {
+    const output = expect.stringContaining(`${command}\`? [y/N]`);
+    expect(await setUp({ uid: 1000, answer })).toEqual({ output, changes });
+  });
+
+  test.each([
+    ['without a terminal', {}],
+    ['in a container', { answer: 'n', variables: 'container=podman' }],
+    ['in CI', { answer: 'n', variables: 'CI=true' }],
+  ])('does not ask root %s', async (_where, setting) => {
+    const output = expect.not.stringContaining('[y/N]');
+    expect(await setUp({ uid: 0, ...setting })).toEqual({ output, changes: [command.replace('sudo ', '')] });
+  });
+});
+
 test('an archive is verified against its own line in the checksums of a release', async () => {
   await stubProgram(join(scratch, 'thing-1.0/bin/thing'), 'echo from an archive');
   await run(`cd ${scratch} && tar -czf thing.tar.gz thing-1.0 && echo other >other.zip &&
