@@ -18,10 +18,19 @@ import { captureOutput } from './capture-output.ts';
 const GUARD = { ...object('etcd', 1), spec: { selector: { matchLabels: { app: 'etcd' } } } };
 /** As a real one answers while it starts. */
 const STARTING = answerWith(503, refusal(503, 'ServiceUnavailable', { message: 'starting' }), {
-  'retry-after': '5',
+  'retry-after': '1',
 });
-/** Less than the server asks for. */
-const AT_ONCE = { timeoutMs: 3_000 };
+const RETRIED = answerWith(403, refusal(403, 'Forbidden', { message: 'this was a retry' }));
+
+/** Answers every other request for a path with STARTING. A client that retries never reports that answer. */
+function createStartingHandler(): FakeApiServer['handle'] {
+  const toldToRetry = new Set<string>();
+  return (request, response) => {
+    if (toldToRetry.delete(request.path)) return RETRIED(request, response);
+    toldToRetry.add(request.path);
+    return STARTING(request, response);
+  };
+}
 
 let directory: string;
 let server: FakeApiServer;
@@ -54,21 +63,24 @@ describe('an API server that is starting and sends Retry-After', () => {
       { streams, environment: {}, addOns: [] },
     );
     await until('the first look', () => out() !== '');
-    server.handle = STARTING;
-    await until('it is told', () => err().includes('with HTTP 503: starting'), AT_ONCE);
+    server.handle = createStartingHandler();
+    await until('it is told', () => err().includes('with HTTP 503: starting'), { timeoutMs: 60_000 });
     stop.abort();
     expect(await watching).toBe(0);
   });
 
   test.each(['deletable', 'healthy'] as const)('is reported at once by wait --for=%s', async (condition) => {
-    server.handle = STARTING;
-    const { streams, out, err } = captureOutput();
+    server.handle = createStartingHandler();
+    const streams = { ...captureOutput().streams, err: endWithMessage };
     const waiting = wait(
-      { command: 'wait', ...runAgainstServer(), pod: 'etcd-0', condition, timeoutMs: 500 },
+      { command: 'wait', ...runAgainstServer(), pod: 'etcd-0', condition, timeoutMs: 60_000 },
       { streams, environment: {}, addOns: [] },
     );
-    await until('it is told', () => err().includes('with HTTP 503: starting'), AT_ONCE);
-    expect(await waiting).toBe(1);
-    expect(out()).toBe('');
+    await expect(waiting).rejects.toThrow(/^etcd-guard: waiting: .* with HTTP 503: starting/);
   });
 });
+
+/** Ends `wait` at its first message. Otherwise only its timeout, or the end of the process, would end it. */
+function endWithMessage(message: string): never {
+  throw new Error(message);
+}

@@ -18,6 +18,8 @@ import { until } from '../harness/until.ts';
 const REFUSED = 'admission webhook "claims.etcd-guard.io" denied the request: ';
 /** How often somebody deletes all claims. */
 const SLIPS = 8;
+/** A step that takes this long hangs. The limit leaves room for etcd's elections on an overloaded machine. */
+const HANGS_MS = 300_000;
 const PODS = '/api/v1/namespaces/default/pods';
 const STATEFUL_SETS = '/apis/apps/v1/namespaces/default/statefulsets';
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
@@ -42,7 +44,7 @@ async function rejoin(etcd: EtcdCluster, name: string): Promise<void> {
   await until(`${name} is added`, () => addMember(etcdctl, listed), { timeoutMs: 60_000 });
 }
 
-describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
+describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
   let cluster: GuardedCluster;
   let api: KubeApiserver;
   let db: StatefulEtcd;
@@ -115,7 +117,7 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
   test('survive kubectl delete pvc --all in a loop during rolling updates and drains', async () => {
     // Checked first, because once the rollout has begun a member may be down at each deletion.
     await expect
-      .poll(() => remove('data-db-0'), { timeout: 60_000 })
+      .poll(() => remove('data-db-0'), { timeout: HANGS_MS })
       .toContain('it would be lost as soon as the pod ends');
     const written: string[] = [];
     const said: string[] = [];
@@ -124,7 +126,8 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
       const hosts = db.etcd.members.map(({ clientUrl }) => clientUrl);
       const client = new Etcd3({
         hosts,
-        defaultCallOptions: () => ({ deadline: Date.now() + 2_000 }),
+        // Longer than etcd's own timeout of 7 s, so that a slow write still counts.
+        defaultCallOptions: () => ({ deadline: Date.now() + 10_000 }),
       });
       for (let n = 0; !over.signal.aborted; n += 1) {
         const putting = client.put(`key-${n}`).value('value').exec();
@@ -157,11 +160,11 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
       const slips = deleteClaimsByMistake();
       await api.kubectl('rollout', 'restart', 'statefulset/db');
       for (const { name } of db.etcd.members) {
-        await until(`${name} is evicted`, () => evict(name), { timeoutMs: 120_000 });
+        await until(`${name} is evicted`, () => evict(name), { timeoutMs: HANGS_MS });
       }
       await slips;
-      await until('enough is written', () => written.length > 20, { timeoutMs: 150_000 });
-      await until('all is well again', isWell, { timeoutMs: 150_000 });
+      await until('enough is written', () => written.length > 20, { timeoutMs: HANGS_MS });
+      await until('all is well again', isWell, { timeoutMs: HANGS_MS });
     } finally {
       over.abort();
       await Promise.all(beside);

@@ -73,7 +73,7 @@ function setUp({
       namespace: null,
       yes: true,
       dryRun: false,
-      timeoutMs: 500,
+      timeoutMs: 60_000,
       ...options,
     };
     const around = { streams: { ...streams, ask }, environment: {}, addOns: [] };
@@ -364,7 +364,7 @@ describe('a hand-off that fails', () => {
     const etcd = new FakeEtcd(PODS);
     etcd.whenMoved = whenMoved;
     const { announced, closed, run } = setUp({ etcd });
-    const { code, out, err } = await run();
+    const { code, out, err } = await run({ timeoutMs: 1 });
     expect([code, out]).toEqual([1, '']);
     expect(err.startsWith(`etcd-guard: ${words}`)).toBe(true);
     expect([announced, closed()]).toEqual([[], 1]);

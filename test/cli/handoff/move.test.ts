@@ -40,7 +40,7 @@ function buildMoveOptions({ read, plan }: ReturnType<typeof setUp>, more: Partia
       if (made.kind !== 'move') throw new Error(made.kind);
       return { cluster, plan: made };
     },
-    timeoutMs: 500,
+    timeoutMs: 60_000,
     stop: new AbortController().signal,
     ...more,
   };
@@ -165,6 +165,9 @@ describe('planning a hand-off', () => {
 });
 
 describe('a move', () => {
+  /** For tests in which the timeout has to expire. No test depends on finishing before a timeout. */
+  const TIMES_OUT = { timeoutMs: 1 };
+
   test('holds a reservation while it runs, and releases it afterwards', async () => {
     const world = setUp();
     const seen: (readonly Reservation[])[] = [];
@@ -183,7 +186,7 @@ describe('a move', () => {
   test('succeeds when its answer is lost', async () => {
     const world = setUp();
     world.etcd.whenMoved = 'losesItsAnswer';
-    expect(await executeMove(buildMoveOptions(world))).toBe('etcd-1');
+    expect(await executeMove(buildMoveOptions(world, TIMES_OUT))).toBe('etcd-1');
     expect(world.ledger.size).toBe(0);
   });
 
@@ -192,7 +195,7 @@ describe('a move', () => {
     async (whenMoved) => {
       const world = setUp();
       world.etcd.whenMoved = whenMoved;
-      await expect(executeMove(buildMoveOptions(world))).rejects.toThrow(
+      await expect(executeMove(buildMoveOptions(world, TIMES_OUT))).rejects.toThrow(
         whenMoved === 'ignores' ? CommandError : EtcdRequestError,
       );
       expect(world.ledger.size).toBe(0);

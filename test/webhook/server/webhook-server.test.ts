@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { gzipSync } from 'node:zlib';
 import { Agent } from 'node:https';
-import { connect as connectTcp } from 'node:net';
+import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Reply } from '../../../src/webhook/admission/response.ts';
@@ -354,6 +354,8 @@ describe('timeouts and handler failures', () => {
 
 describe('a slow sender', () => {
   const TIMED_OUT = 'HTTP/1.1 408 Request Timeout\r\n';
+  /** Shorter than the server's default idle timeout, which would also close the connection. */
+  const UNLESS_IT_HANGS = { timeout: 60_000 };
   const kinds: RejectionKind[] = [];
   let handled = 0;
   let started: Started;
@@ -378,7 +380,7 @@ describe('a slow sender', () => {
   ])('gets 408 %s and is cut off', async (_where, text) => {
     const connection = await RawConnection.open(started.port);
     connection.socket.write(text);
-    await expect.poll(() => connection.closed, { timeout: 3_000 }).toBe(true);
+    await expect.poll(() => connection.closed, UNLESS_IT_HANGS).toBe(true);
     expect(connection.text.startsWith(TIMED_OUT)).toBe(true);
     expect(connection.text.endsWith('{"error":"the request took too long to arrive"}')).toBe(true);
     expect(kinds.splice(0)).toEqual(['TooSlow']);
@@ -391,13 +393,13 @@ describe('a slow sender', () => {
       expired += 1;
     });
     const connection = await RawConnection.open(started.port);
-    await expect.poll(() => expired, { timeout: 3_000 }).toBe(1);
+    await expect.poll(() => expired, UNLESS_IT_HANGS).toBe(1);
     expect([connection.text, connection.closed]).toEqual(['', false]);
     connection.socket.write(`${HEAD}Content-Length: 2\r\n\r\n{}`);
     await expect.poll(() => connection.text).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
     connection.text = '';
     connection.socket.write('POST /validate HTTP/1.1\r\n');
-    await expect.poll(() => connection.text, { timeout: 3_000 }).toContain(TIMED_OUT);
+    await expect.poll(() => connection.text, UNLESS_IT_HANGS).toContain(TIMED_OUT);
   });
 
   test('is not confused with a connection that is idle between two reviews', async () => {
@@ -406,7 +408,7 @@ describe('a slow sender', () => {
     await expect.poll(() => connection.text).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
     const other = await RawConnection.open(started.port);
     other.socket.write('POST');
-    await expect.poll(() => other.text, { timeout: 3_000 }).toContain(TIMED_OUT);
+    await expect.poll(() => other.text, UNLESS_IT_HANGS).toContain(TIMED_OUT);
     connection.text = '';
     connection.socket.write(`${HEAD}Content-Length: 2\r\n\r\n{}`);
     await expect.poll(() => connection.text).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
@@ -419,25 +421,25 @@ describe('a slow sender', () => {
     async function open() {
       const accepted = once(server, 'connection');
       const socket = connectTcp(small.port, '127.0.0.1').on('error', () => undefined);
-      await accepted;
-      return socket;
+      const [serverSide]: readonly Socket[] = await accepted;
+      return { socket, serverSide };
     }
     const early = await open();
-    const silent = (await open()).resume();
+    const silent = await open();
     const secured = once(server, 'secureConnection');
-    const ready = connectTls({ socket: early, rejectUnauthorized: false }).resume();
+    const ready = connectTls({ socket: early.socket, rejectUnauthorized: false }).resume();
     await secured;
     const last = await open();
-    await expect.poll(() => silent.closed, { timeout: 3_000 }).toBe(true);
-    expect(ready.closed).toBe(false);
-    last.destroy();
+    // The server closes a connection as it accepts the next one, so there is nothing to wait for.
+    expect([early, silent, last].map(({ serverSide }) => serverSide?.destroyed)).toEqual([false, true, false]);
+    for (const socket of [ready, silent.socket, last.socket]) socket.destroy();
     await small.close();
   });
 
   test('is not confused with an unused connection, which the idle timeout closes', async () => {
     const impatient = await startWebhook({ limits: { requestTimeoutMs: 40, idleTimeoutMs: 100 } });
     const connection = await RawConnection.open(impatient.port);
-    await expect.poll(() => connection.closed, { timeout: 3_000 }).toBe(true);
+    await expect.poll(() => connection.closed, UNLESS_IT_HANGS).toBe(true);
     expect(connection.text).toBe('');
     await impatient.close();
   });
