@@ -225,7 +225,7 @@ list_shell_scripts() {
 run_check() {
   local shellcheck
   print_heading check
-  run_step format prettier --check .
+  run_step format prettier --check --cache .
   # oxlint takes CI for a terminal with colours.
   run_step lint env -u CI node --run lint
   run_step types node --run types
@@ -366,19 +366,20 @@ run_chaos_and_demo() {
   if runs demo; then run_demo; fi
 }
 
-# Chaos and the demo mostly wait, so they run beside the checks and the unit tests. The checks have no time limits:
-# without chaos, they run beside the tests at the lowest priority.
+# Chaos and the demo mostly wait, so they run beside the checks and the unit tests. Without chaos, the checks run
+# beside the unit tests. These use every core, so at a lower priority the checks would stand still.
 if runs chaos; then
   start_in_background chaos_and_demo
   if runs check; then run_check; fi
 elif runs check; then
   start_in_background check
-  renice -n 19 -g "$background_pid" >/dev/null 2>&1 || true
 fi
 if runs demo && ! runs chaos; then run_demo; fi
 run_projects unit model
 if runs chaos; then join; fi
 if runs naive && ! runs model; then run_suite naive --project=model /naive.test.ts; fi
+# Checks that are still running must not slow etcd down.
+[ -z "$background_pid" ] || renice -n 19 -g "$background_pid" >/dev/null 2>&1 || true
 if runs main && ! runs e2e; then MAIN_JOB_ONLY=true WITHOUT_NIGHTLY=true run_suite main --project=e2e; fi
 run_projects integration e2e oldest
 [ -z "$background_pid" ] || join
