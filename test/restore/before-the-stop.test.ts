@@ -23,6 +23,7 @@ test.each<[string, Setting, string]>([
 
 test.each<[string, Setting]>([
   ['just the room that the page asks for, under writes', { roomForCopies: 2, lacksInPod: 'no-room' }],
+  ['a file that exceeds the quota only by what bbolt has preallocated', { quotaBytes: DATABASE_BYTES - 4096 }],
   ['a dead member that a scale-down has left', { outsider: 'is dead' }],
   ["another cluster's member at the address of a dead one", { outsider: 'is of another cluster' }],
 ])('%s does not block a restore', async (_, setting) => {
@@ -92,4 +93,16 @@ test.each([
 ])('etcd %s and %j: a warning about the WAL format before the question is %s', async (version, task, isWarned) => {
   const { exitCode, said } = await runCommand(new World({ version }), task);
   expect([exitCode, /WAL format.*All members will be stopped/s.test(said)]).toEqual([0, isWarned]);
+});
+
+test('a source under writes is rejected before the stop if no pod has room to replay it', async () => {
+  const world = new World({ roomForCopies: 2, lacksInPod: 'no-room', hasNoScratchPod: true });
+  const { exitCode, said } = await runCommand(world, FROM_MEMBER);
+  expect([exitCode, world.stops]).toEqual([1, 0]);
+  expect(said).toContain('kv-0 has 340 MiB free, and needs 437 MiB');
+});
+
+test('a healthy etcd whose root has no password is not stopped without --force', async () => {
+  const world = new World({ loginProblem: 'certificate-only' });
+  expect([(await runCommand(world, FROM_MEMBER, { force: false })).exitCode, world.stops]).toEqual([1, 0]);
 });

@@ -250,6 +250,7 @@ class FakeRun {
         }),
       hasWal: (folder) => step('hasWal', ({ disk }) => disk.has(folder)),
       measureDatabase: () => step('measureDatabase', ({ disk }) => (disk.get(layout.snap) ? DATABASE_BYTES : 0)),
+      measureCopy: () => step('measureCopy', () => (world.setting.lacksInPod === 'no-room' ? 3 : 1) * DATABASE_BYTES),
       measureRoom: () =>
         step('measureRoom', () => {
           const free = 140 * 2 ** 20 + (world.setting.roomForCopies ?? 10) * DATABASE_BYTES;

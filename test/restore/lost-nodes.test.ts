@@ -77,3 +77,28 @@ test('a single member grows back to three with all its writes, although the new 
   expect(await runCommand(world, FROM_MEMBER)).toMatchObject({ exitCode: 0 });
   expect(world.read(world.getPod('kv-2'))?.writes).toEqual([...world.acknowledged.keys()]);
 });
+
+test('the steps do not end with a restore from a volume that they replace', async () => {
+  const { said } = await runCommand(loseTwo(), { kind: 'restore', source: 'kv-1' });
+  expect(said).toMatch(/--from kv-0$/m);
+  expect(said).not.toContain('--from kv-1');
+});
+
+test('an undo suggests no deletion of the volumes that have the old data', async () => {
+  const world = new World();
+  await runCommand(world, FROM_MEMBER);
+  for (const pod of ['kv-1', 'kv-2']) world.loseNode(pod);
+  const { exitCode, said } = await runCommand(world, { kind: 'undo' });
+  expect([exitCode, said.includes('is gone from kv-1, kv-2'), said.includes('delete')]).toEqual([1, true, false]);
+});
+
+test("new members that have bootstrapped with the old ID don't replace a survivor that is read after the stop", async () => {
+  const world = new World({ crashing: ['kv-0'], isIdle: true });
+  for (const pod of ['kv-1', 'kv-2'])
+    world.write(world.getPod(pod), { ...OLD, writes: Array<number>(500).fill(0), bump: -499 });
+  const before = ({ name }: Call) => {
+    if (/^(saveArchive|replayInPlace) kv-0$/.test(name) && world.stops === 0) throw new StepError('changed', 'changed');
+  };
+  await runCommand(world, FROM_MEMBER, { before });
+  expect(world.read(world.getPod('kv-1'))?.writes).toEqual(OLD.writes);
+});

@@ -46,15 +46,17 @@ export function hasRootWithoutPassword(output: string): boolean {
 
 /** Reads a member list in JSON. JSON.parse would round the IDs. */
 export function parseMemberList(output: string): readonly Peer[] {
-  return [...output.matchAll(/\{"id":(\d+),[^{}]*?"peerURLs":\[([^\]]*)\]/gi)].map(([, id = '0', urls = '']) => ({
-    id: BigInt(id).toString(16),
-    urls: listUrls(urls),
-  }));
+  return [...output.matchAll(/\{"id":(\d+),[^{}]*?"peerURLs":\[((?:"[^"]*",?)*)\]/gi)].map(
+    ([, id = '0', urls = '']) => ({
+      id: BigInt(id).toString(16),
+      urls: listUrls(urls),
+    }),
+  );
 }
 
 /** Reads the peers from the log of an etcd that has started on a copy. */
 export function parseLoggedPeers(output: string): readonly Peer[] {
-  return [...output.matchAll(/"remote-peer-id":"(\w+)","remote-peer-urls":\[([^\]]*)\]/g)].map(
+  return [...output.matchAll(/"remote-peer-id":"(\w+)","remote-peer-urls":\[((?:"[^"]*",?)*)\]/g)].map(
     ([, id = '0', urls = '']) => ({ id, urls: listUrls(urls) }),
   );
 }

@@ -227,7 +227,9 @@ export class Pods {
     if (/no space left|disk quota/i.test(log)) {
       const busyboxImage = this.#options.images.busybox;
       const mountPaths = listClaimMounts(member);
-      refuse({ kind: 'volume-full', pod: member.name, container: member.container.name, mountPaths, busyboxImage });
+      const { name: pod, container } = member;
+      const isNonRoot = Boolean({ ...member.pod.spec?.securityContext, ...container.securityContext }.runAsUser);
+      refuse({ kind: 'volume-full', pod, container: container.name, mountPaths, busyboxImage, isNonRoot });
     }
     throw new ExpectedError(
       `${member.name}: a container of ${image} has failed: ${truncateLine(`${detail} ${log}`, 600)}

@@ -174,13 +174,24 @@ archive() {
   unchanged tar -ch -C links snap wal
 }
 
-# stage SNAP WAL: copies the member's files, so that an etcd can start on them.
+# size_of_copy SNAP WAL: in KiB, without the padding of the last segment.
+size_of_copy() {
+  link_files "$1" "$2"
+  last="$(segments "$2" | tail -n 1)"
+  if [ -n "$last" ]; then rm "links/wal/${last##*/}"; else last=0; fi
+  echo $(($(used_kib links) + ${last%% *} / 1024))
+}
+
+# stage SNAP WAL [SEGMENT BYTES]: copies the member's files for a replay, and leaves out the rest of that segment.
 stage() {
   discard
+  kib="$(size_of_copy "$1" "$2")"
+  need_room "$kib" .
   link_files "$1" "$2"
-  need_room "$(used_kib links)" .
+  [ $# -eq 2 ] || rm "links/wal/${3##*/}"
   mkdir -p staged/member
   unchanged cp -RL links/snap links/wal staged/member
+  [ $# -eq 2 ] || on_files head -c "$4" "$3" >"staged/member/wal/${3##*/}"
 }
 
 extract() { rm -rf staged; mkdir -p staged/member/snap staged/member/wal; try tar -xf archive -C staged/member; }

@@ -48,11 +48,16 @@ export function createTrials(shell: Shell, port = randomInt(23_800, 29_000)): Tr
     },
     replayInPlace: ({ snap, wal }) =>
       replayStaged(
-        () => shell.run('stage', snap, wal),
+        async () => {
+          const tail = await readWalTail(shell, wal);
+          return shell.run('stage', snap, wal, ...(tail === null ? [] : [tail.path, tail.offset]));
+        },
         () => shell.run('stage', snap, '/dev/null'),
       ),
     async examine() {
-      return parseContents(await runOnData('examine', port, getNumber(await runOnData('status'), 'Revision')));
+      const status = await runOnData('status');
+      const output = await runOnData('examine', port, getNumber(status, 'Revision'));
+      return { ...parseContents(output), bytes: getNumber(status, 'Size') };
     },
     async prove(revision) {
       const status = await runOnData('status');

@@ -48,6 +48,7 @@ export function createVolume(
     measure: async ({ snap, wal }) =>
       (await readLines('measure', snap, wal)).reduce((sum, kib) => sum + Math.max(1, Number(kib)) * 1024, 0),
     measureDatabase: async () => Number(await shell.run('size', `${settings.layout.snap}/db`)),
+    measureCopy: async ({ snap, wal }) => Number(await shell.run('size_of_copy', snap, wal)) * 1024,
     async measureRoom(folders) {
       const lines = await readLines('room', folders.parts[0], folders.wal, ...listLeftovers(folders));
       const [data = 0, wal = 0, work = 0] = lines.map((kib) => Number(kib) * 1024);
@@ -58,6 +59,9 @@ export function createVolume(
     async unpack(snapshot, { snap, wal }, { token, members, bump }) {
       const own = [`--name=${pod}`, `--initial-advertise-peer-urls=${settings.peerUrls}`];
       const shared = [`--initial-cluster=${members}`, `--initial-cluster-token=${token}`, ...formatBump(bump)];
+      // A trial may have left a database, whose room is needed now.
+      shell.loaded = null;
+      await shell.run('discard');
       await shell.run('place', snap, wal, 'unpack', snapshot, ...own, ...shared);
     },
     async extract(archive, { snap, wal }) {
@@ -116,6 +120,7 @@ function parseAnswer(output: string): Answer | null {
     clusterId: getId(output, 'ClusterID'),
     memberId: getId(output, 'MemberID'),
     hasLeader: getId(output, 'Leader') !== '0',
+    bytes: getNumber(output, 'DBSize'),
     appliedIndex: getNumber(output, 'RaftAppliedIndex'),
   };
 }

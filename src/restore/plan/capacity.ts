@@ -31,6 +31,19 @@ export function checkRoom(
   if (short.length > 0) refuse({ kind: 'no-room', volumes: short });
 }
 
+/** Returns null if a copy of a member's files fits its own volume, and otherwise the free space that it would need. */
+export function findReplayShortage(room: Room, copyBytes: number): number | null {
+  return room.work < copyBytes + WAL_BYTES ? copyBytes + WAL_BYTES : null;
+}
+
+/** bbolt grows its file by up to this much more than it uses. */
+const PREALLOCATED_BYTES = 16 * 2 ** 20;
+
+/** Returns the least that a database in a file of this size counts towards the quota. */
+export function estimateUsedBytes(fileBytes: number): number {
+  return fileBytes - PREALLOCATED_BYTES;
+}
+
 /** Refuses a source with which etcd would take no writes. Returns a warning if that is only likely. */
 export function checkQuota(
   members: readonly { readonly pod: string; readonly quota: Quota | null }[],
@@ -52,12 +65,19 @@ export interface Transfer {
   readonly earlyUploads: number;
   /** True if the source is read after the stop, or may have to be read again. */
   readonly readsAfterStop: boolean;
+  /** The size of the source's files, if their replay does not fit its volume. */
+  readonly detourBytes: number;
   /** The old files that are downloaded, because they lie at a mount point. */
   readonly originalBytes: number;
 }
 
-export function estimateTransfer({ sourceBytes, members, earlyUploads, readsAfterStop, originalBytes }: Transfer) {
+export function estimateTransfer(transfer: Transfer) {
+  const { sourceBytes, members, earlyUploads, readsAfterStop, detourBytes, originalBytes } = transfer;
   // The member that has the data keeps its copy: one download, and an upload to each of the others.
-  const lateBytes = readsAfterStop ? members * sourceBytes : 0;
-  return { beforeStopBytes: earlyUploads * sourceBytes, afterStopBytes: lateBytes + originalBytes };
+  const directBytes = members * sourceBytes;
+  const lateBytes = detourBytes === 0 ? directBytes : directBytes + 2 * detourBytes + sourceBytes;
+  return {
+    beforeStopBytes: earlyUploads * sourceBytes,
+    afterStopBytes: (readsAfterStop ? lateBytes : 0) + originalBytes,
+  };
 }

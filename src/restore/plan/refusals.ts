@@ -50,6 +50,7 @@ interface FullVolume {
   /** Where etcd's container mounts its PVCs. */
   readonly mountPaths: readonly string[];
   readonly busyboxImage: string;
+  readonly isNonRoot: boolean;
 }
 
 export class RefusalError extends ExpectedError {
@@ -154,11 +155,14 @@ function formatShortage({ pod, freeBytes, neededBytes }: Shortage): string {
 }
 
 /** A copy of the pod gets its volumes, but not its labels or probes, and needs no space on them. */
-function formatFullVolume({ pod, container, mountPaths, busyboxImage }: FullVolume, kubectl: string): string {
+function formatFullVolume(
+  { pod, container, mountPaths, busyboxImage, isNonRoot }: FullVolume,
+  kubectl: string,
+): string {
   const copy = `files-of-${pod}`;
   return `the volume of ${pod} is full, and this command needs 3 MiB on it for its tools. Enlarge the PVC, and run this command again.
 If you can't, these commands download the member's files through a second pod:
-  ${kubectl} debug ${pod} --copy-to=${copy} --same-node --profile=restricted --container=${container} --image=${quoteForShell(busyboxImage)} -- /bin/busybox sleep 3600 &&
+  ${kubectl} debug ${pod} --copy-to=${copy} --same-node --keep-init-containers=false --profile=${isNonRoot ? 'restricted' : 'baseline'} --container=${container} --image=${quoteForShell(busyboxImage)} -- /bin/busybox sleep 3600 &&
   ${kubectl} wait --for=condition=Ready pod/${copy} &&
   ${kubectl} exec ${copy} -c ${container} -- /bin/busybox tar -c ${mountPaths.map(quoteForShell).join(' ')} >${pod}.tar &&
   ${kubectl} delete pod ${copy} --now

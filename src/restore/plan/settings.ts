@@ -115,8 +115,10 @@ async function readOptions(view: ContainerView): Promise<Options> {
   const peek = (flag: string): string | null =>
     findFlag(view, view.flags.join(' '), flag) ??
     (configured === null ? (findFlag(view, script, flag) ?? started.getValue(flag)) : configured.getValue(flag));
+  // A StatefulSet that was scaled down to one pod still names the other members.
+  const defaults = view.isOnlyMember && peek('initial-cluster') === null ? ONLY_MEMBER_DEFAULTS : {};
   const getValue = (flag: string): string | null => {
-    const value = peek(flag) ?? (view.isOnlyMember ? (ONLY_MEMBER_DEFAULTS[flag] ?? null) : null);
+    const value = peek(flag) ?? defaults[flag] ?? null;
     return value !== null && isHidden(value) ? refuse({ kind: 'hidden-setting', pod, flag }) : value;
   };
   // A mounted script may have a flag for a rare case only, so a switch counts only in the command itself.

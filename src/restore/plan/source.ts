@@ -11,6 +11,8 @@ export interface Contents {
   /** The revision without the end of the WAL, which may hold writes that a later leader has dropped. */
   readonly committed?: number;
   readonly keys?: number;
+  /** The size that counts towards etcd's quota. The file may be larger. */
+  readonly bytes?: number;
   readonly clusterId?: string;
   readonly memberId?: string;
   readonly hasLeader?: boolean;
@@ -78,7 +80,9 @@ export function listDoubts(
   if (!volumes.includes(source) && corruptIds.length > 0) doubts.push({ kind: 'corrupt-snapshot', name });
   for (const volume of new Set([...volumes, source]))
     doubts.push(...doubtUnread(source, volume), ...doubtNewer(source, volume));
-  const names = volumes.filter((volume) => hasData(volume) && volume.hasLeader).map((volume) => volume.name);
+  const names = volumes
+    .filter((volume) => volume.hasLeader && (hasData(volume) || volume.problem !== undefined))
+    .map((volume) => volume.name);
   if (names.length > 0) doubts.push({ kind: 'has-leader', names });
   return [...doubts, ...claimsWithoutPod.map((claim) => ({ kind: 'no-pod' as const, name: claim }))];
 }

@@ -15,6 +15,7 @@ export interface LostNode {
 /** A PVC that keeps its pod from ever starting again. */
 export interface DeadClaim {
   readonly name: string;
+  readonly isBeingDeleted: boolean;
   /** Its PersistentVolume and the lost node that this is tied to, or null if the PersistentVolume is gone. */
   readonly volume: { readonly name: string; readonly node: LostNode } | null;
 }
@@ -56,7 +57,11 @@ export function findCause(
 
 /** The scheduler also turns a pod away while its new PVC is being created. */
 export function mayStartSoon({ cause, deadClaims }: Unreachable): boolean {
-  return cause.kind !== 'node-lost' && cause.kind !== 'not-created' && deadClaims.length === 0;
+  return (
+    cause.kind !== 'node-lost' &&
+    cause.kind !== 'not-created' &&
+    deadClaims.every(({ isBeingDeleted }) => isBeingDeleted)
+  );
 }
 
 /** Labels that name one node: kubernetes.io/hostname, and those of drivers for local disks. */

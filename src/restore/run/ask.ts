@@ -1,6 +1,5 @@
 /* Asks the members that run. Nothing here reads their files. */
 import { isReady, isRunning, type Member } from '../plan/members.ts';
-import { getSourcePod } from '../plan/next-step.ts';
 import { refuse } from '../plan/refusals.ts';
 import type { Reply, Volume } from './ports.ts';
 import type { Session } from './session.ts';
@@ -40,11 +39,11 @@ export function mustBeReadNow({ mayServe, loginProblem }: MemberReply): boolean 
 }
 
 /** Refuses a login that would make the command fail later, or take healthy members for unresponsive ones. */
-export function checkLogin({ request: { task } }: Session, pod: string, { loginProblem }: Reply): void {
+export function checkLogin({ request: { task }, sourcePod }: Session, pod: string, { loginProblem }: Reply): void {
   if (loginProblem === null || loginProblem.kind === 'certificate-only') return;
   const { kind, detail } = loginProblem;
   // A snapshot may know another password than the members, and so may a member of another cluster.
-  const isSource = task.kind === 'restore' && getSourcePod(task.source) === pod;
+  const isSource = pod === sourcePod;
   if (kind === 'rejected' && (isSource || task.kind !== 'restore')) refuse({ kind: 'wrong-login', pod, detail });
   if (isSource) refuse({ kind: 'needs-login', source: pod, detail });
 }

@@ -1,21 +1,40 @@
 /* Checks what can be known about a restore while etcd still runs. */
-import { checkQuota, checkRoom } from '../plan/capacity.ts';
+import { checkQuota, checkRoom, estimateUsedBytes, findReplayShortage } from '../plan/capacity.ts';
 import { listOutsideUrls, type Peer } from '../plan/membership.ts';
 import { refuse } from '../plan/refusals.ts';
 import type { Contents } from '../plan/source.ts';
+import type { Volume } from './ports.ts';
 import type { Session } from './session.ts';
+import { getScratchPod } from './trial-places.ts';
 
-/** Returns a warning if the source may exceed etcd's quota. */
-export async function checkCapacity(session: Session, sourceBytes: number): Promise<string | null> {
+export async function checkFreeSpace(session: Session, sourceBytes: number): Promise<void> {
   const rooms = await session.withFolders(async (volume, folders) => ({
     pod: volume.pod,
     room: await volume.measureRoom(folders),
   }));
   checkRoom(rooms, sourceBytes);
-  return checkQuota(
-    session.volumes.map(({ pod, settings: { quota } }) => ({ pod, quota })),
-    sourceBytes,
-  );
+}
+
+/** Returns a warning if the source may exceed etcd's quota. */
+export function checkSourceSize({ volumes }: Session, { bytes }: Contents, fileBytes: number): string | null {
+  const quotas = volumes.map(({ pod, settings: { quota } }) => ({ pod, quota }));
+  return checkQuota(quotas, bytes ?? estimateUsedBytes(fileBytes));
+}
+
+/** Returns null if the member's files can be replayed on its own volume. */
+export async function findDetour(volume: Volume) {
+  const folders = await volume.list();
+  const room = await volume.measureRoom(folders);
+  // Files that can't be read are not replayed at all.
+  const copyBytes = await volume.measureCopy(folders).catch(() => 0);
+  const neededBytes = findReplayShortage(room, copyBytes);
+  return neededBytes === null ? null : { pod: volume.pod, freeBytes: room.work, neededBytes, copyBytes };
+}
+
+/** For a member that will be read after the stop. */
+export async function checkReplayRoom(session: Session, volume: Volume): Promise<void> {
+  const detour = await findDetour(volume);
+  if (detour !== null && (await getScratchPod(session)) === null) refuse({ kind: 'no-room', volumes: [detour] });
 }
 
 /** Refuses while a member outside the StatefulSet responds. One that a scale-down has left behind is dead. Returns the number of members, if the source itself has listed them. */

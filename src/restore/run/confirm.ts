@@ -5,6 +5,7 @@ import { getSourcePod } from '../plan/next-step.ts';
 import type { RestoreRecord } from '../plan/record.ts';
 import { formatKeys, type Contents } from '../plan/source.ts';
 import { isKnownWalFormat } from '../plan/wal.ts';
+import { findDetour } from './checks.ts';
 import type { LocalFile } from './ports.ts';
 import type { Session } from './session.ts';
 
@@ -18,25 +19,32 @@ interface Plan {
 }
 
 export async function confirmRestore(session: Session, plan: Plan): Promise<void> {
-  const { ports, volumes, request } = session;
-  const { record, source, file, sourceBytes, quotaWarning } = plan;
+  const { ports } = session;
+  const { record, source, quotaWarning } = plan;
   for (const warning of [quotaWarning, warnOfWalFormat(session, record)]) if (warning !== null) ports.say(warning);
   ports.say(`All members will be stopped, and get ${describeSource(record, source)}.`);
   const writes = record.followsLeader
     ? 'Writes that its cluster accepts until the stop are kept'
     : 'etcd loses all later writes';
   ports.say(`${writes}. The data that the volumes hold now is moved aside, and --undo brings it back.`);
+  await showTransfer(session, plan);
+  await session.confirm();
+}
+
+async function showTransfer(session: Session, { record, file, sourceBytes }: Plan): Promise<void> {
+  const { ports, volumes, request } = session;
+  const member = volumes.find(({ pod }) => pod === record.source);
   const { beforeStopBytes, afterStopBytes } = estimateTransfer({
     sourceBytes: sourceBytes || (request.snapshot?.bytes ?? 0),
     members: volumes.length,
     earlyUploads: file === null ? 0 : volumes.filter(({ trials }) => !trials.holds(file)).length,
     readsAfterStop: file === null || record.followsLeader === true,
+    detourBytes: (member && (await findDetour(member)))?.copyBytes ?? 0,
     originalBytes: await measureExposedOriginals(session),
   });
   ports.say(
     `Still to transfer: up to ${formatBytes(beforeStopBytes)} before the stop, and up to ${formatBytes(afterStopBytes)} while etcd is stopped.`,
   );
-  await session.confirm();
 }
 
 /** `readsAgain` is true if the source may be read again, and the old files downloaded. */

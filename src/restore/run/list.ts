@@ -1,6 +1,6 @@
 /* The listing, and what a run says when it can't open every volume. */
 import { ExpectedError } from '../../text/error.ts';
-import { getSourcePod } from '../plan/next-step.ts';
+import { findRestoreToUndo } from '../plan/next-step.ts';
 import { formatRecovery, type Recovery } from '../plan/recovery-steps.ts';
 import { refuse } from '../plan/refusals.ts';
 import { formatDoubts, listDoubts, recommendSource, type Contents } from '../plan/source.ts';
@@ -16,8 +16,7 @@ export async function list(session: Session): Promise<void> {
   const failed = volumes.filter(({ problem }) => problem?.kind === 'tool-failed').map(({ name }) => name);
   if (unreachable.length > 0) {
     const survivor = findSurvivor(volumes);
-    const source = survivor === null ? ['--snapshot', 'FILE'] : ['--from', survivor];
-    ports.say(`\n${formatRecovery(planRecovery(session, volumes, survivor, source), request)}`);
+    ports.say(`\n${formatRecovery(planRecovery(session, volumes, survivor, listSourceOptions(survivor)), request)}`);
   }
   if (failed.length > 0) {
     throw new ExpectedError(`it failed to read ${failed.join(', ')}, so it can't tell which volume has the most data`);
@@ -51,17 +50,33 @@ export async function openAllVolumes(session: Session): Promise<void> {
   await session.openVolumes();
   const { unreachable, volumes, request } = session;
   if (unreachable.length === 0) return;
+  const replaced = unreachable.filter(({ deadClaims }) => deadClaims.length > 0).map(({ pod }) => pod);
+  const isFinished = session.lock.record === null;
+  if (request.task.kind === 'undo' && isFinished) await checkOriginalsInReach(session, replaced);
   const asked = await Promise.all(
     volumes.map(async (volume): Promise<Contents> => {
       const { answer, hasLeader } = await askMember(session, volume);
       return { ...(answer ?? { problem: { kind: 'untried' } }), name: volume.pod, hasLeader };
     }),
   );
-  const pod = request.task.kind === 'restore' ? getSourcePod(request.task.source) : null;
+  const pod = session.sourcePod;
   const survivor = volumes.find((volume) => volume.pod === pod)?.pod ?? findSurvivor(asked);
-  const recovery = planRecovery(session, asked, survivor, listOwnOptions(session, pod));
+  const isSourceLost = isFinished && replaced.some((name) => name === pod);
+  const next = isSourceLost ? listSourceOptions(survivor) : listOwnOptions(session, pod);
+  const recovery = planRecovery(session, asked, survivor, next);
   // An unfinished restore has to be finished, even if most members already run on its data.
-  refuse({ kind: 'unreachable', ...recovery, hasQuorum: recovery.hasQuorum && session.lock.record === null });
+  refuse({ kind: 'unreachable', ...recovery, hasQuorum: recovery.hasQuorum && isFinished });
+}
+
+/** A finished restore is undone on all volumes or on none, so a new volume would not help. */
+async function checkOriginalsInReach(session: Session, pods: readonly string[]): Promise<void> {
+  if (pods.length === 0) return;
+  const id = findRestoreToUndo(null, await session.listFolders(), session.request.force);
+  refuse({ kind: 'originals-missing', id, pods, isForcible: false });
+}
+
+function listSourceOptions(survivor: string | null): readonly string[] {
+  return survivor === null ? ['--snapshot', 'FILE'] : ['--from', survivor];
 }
 
 function listOwnOptions({ request: { snapshot } }: Session, pod: string | null): readonly string[] {

@@ -99,6 +99,8 @@ export interface Volume {
   /** A copy that stays in the pod spares the upload to it. */
   saveSnapshot(copy: 'keep-copy' | 'no-copy'): Promise<LocalFile>;
   measureDatabase(): Promise<number>;
+  /** Returns the size of the files without the unused end of the WAL, as a replay copies them. */
+  measureCopy(files: MemberFiles): Promise<number>;
   measureRoom(folders: Folders): Promise<Room>;
   hasWal(folder: string): Promise<boolean>;
   /** Returns the size of the files, which is 0 if there are none. */

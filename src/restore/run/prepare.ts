@@ -2,7 +2,7 @@
 import type { RestoreRecord } from '../plan/record.ts';
 import { getCommitted, isCorrupt, type Contents } from '../plan/source.ts';
 import { askMember, mustBeReadNow } from './ask.ts';
-import { checkCapacity, checkMembership } from './checks.ts';
+import { checkFreeSpace, checkMembership, checkSourceSize } from './checks.ts';
 import { confirmRestore } from './confirm.ts';
 import { failedWith, type Volume } from './ports.ts';
 import { copyMember, explainChange, hasUnappliedWrites, keepCopy } from './save.ts';
@@ -19,9 +19,10 @@ export interface Prepared {
 export async function prepare(session: Session, source: string): Promise<Prepared> {
   const { request } = session;
   const member = session.volumes.find(({ pod }) => pod === source);
-  await checkCapacity(session, await measureSource(session, member));
+  await checkFreeSpace(session, await measureSource(session, member));
   const survey = await surveyVolumes(session);
   const contents = await checkSource(session, source, survey);
+  const quotaWarning = checkSourceSize(session, contents, await measureSource(session, member));
   const oldMembers = await checkMembership(session, contents, survey.volumes);
   const copy = await copySource(session, member, contents);
   const file = copy?.file ?? session.givenSnapshot;
@@ -43,13 +44,9 @@ export async function prepare(session: Session, source: string): Promise<Prepare
     proof: proof ?? undefined,
   };
   const sourceBytes = await measureSource(session, member, file);
-  await confirmRestore(session, {
-    record,
-    source: latest,
-    file,
-    sourceBytes,
-    quotaWarning: await checkCapacity(session, sourceBytes),
-  });
+  // The source may have grown, and its size is exact now.
+  await checkFreeSpace(session, sourceBytes);
+  await confirmRestore(session, { record, source: latest, file, sourceBytes, quotaWarning });
   if (copy !== null) await keepCopy(session, copy, session.getFileName(source, request.run, 'db'));
   return { record, survey };
 }

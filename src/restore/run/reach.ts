@@ -55,11 +55,12 @@ async function findLostNode(kubernetes: Kubernetes, member: Member | undefined):
 }
 
 async function checkClaim(kubernetes: Kubernetes, { metadata, spec, status }: Claim): Promise<DeadClaim | 'usable'> {
-  const [name, volumeName] = [metadata?.name ?? '', spec?.volumeName];
-  if (status?.phase === 'Lost') return { name, volume: null };
+  const { name = '', deletionTimestamp } = metadata ?? {};
+  const [isBeingDeleted, volumeName] = [deletionTimestamp !== undefined, spec?.volumeName];
+  if (status?.phase === 'Lost') return { name, isBeingDeleted, volume: null };
   if (!volumeName) return 'usable';
   const node = await findLostHome(kubernetes, volumeName);
-  return node === null ? 'usable' : { name, volume: { name: volumeName, node } };
+  return node === null ? 'usable' : { name, isBeingDeleted, volume: { name: volumeName, node } };
 }
 
 /** Returns the node that a PersistentVolume is tied to, if that is lost. */

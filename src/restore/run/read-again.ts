@@ -4,7 +4,7 @@ import { locateOriginal } from '../plan/folders.ts';
 import { getSourcePod } from '../plan/next-step.ts';
 import type { RestoreRecord } from '../plan/record.ts';
 import { refuse } from '../plan/refusals.ts';
-import { continuesSource, hasData, isCorrupt, rankLateWrites, type Contents } from '../plan/source.ts';
+import { continuesSource, getCommitted, hasData, isCorrupt, rankLateWrites, type Contents } from '../plan/source.ts';
 import { failedWith, type LocalFile } from './ports.ts';
 import { copyFiles, readFiles } from './replay.ts';
 import { keepCopy } from './save.ts';
@@ -49,16 +49,19 @@ async function catchUpOnTrials(session: Session, record: RestoreRecord, known: r
   const read = known.filter(({ problem }) => problem?.kind !== 'untried');
   const volumes = await readRemaining(session, record, read);
   const hasNews = read.length < volumes.length || getSourcePod(record.source) === null;
-  const source =
-    record.needsComparison && hasNews
-      ? await checkSource(session, record.source, { volumes, claimsWithoutPod: [] })
-      : null;
-  if (source?.problem?.kind === 'untried') failWithoutPlace();
+  const source = record.needsComparison && hasNews ? await compareSource(session, record, volumes) : null;
   const corruptPods = volumes.filter((volume) => isCorrupt(volume, volumes)).map(({ name }) => name);
+  // Only now is it known how far a source has come that could not be read before.
+  const seen = record.seen && source && { ...record.seen, revision: getCommitted(source) };
   return {
-    record: { ...record, corruptPods, needsComparison: false },
+    record: { ...record, corruptPods, needsComparison: false, seen: seen ?? record.seen },
     revision: getNewRevision(source === null ? volumes : [...volumes, source]),
   };
+}
+
+async function compareSource(session: Session, record: RestoreRecord, volumes: readonly Contents[]): Promise<Contents> {
+  const source = await checkSource(session, record.source, { volumes, claimsWithoutPod: [] });
+  return source.problem?.kind === 'untried' ? failWithoutPlace() : source;
 }
 
 /** Returns the contents of all volumes. */
@@ -81,7 +84,8 @@ async function takeLateWrites(session: Session, record: RestoreRecord): Promise<
     const tail = await volume.readWal(locateOriginal(folders, record.id).wal);
     return tail === null || record.wipedPods?.includes(volume.pod) ? [] : [{ ...tail, pod: volume.pod }];
   });
-  let usable = logs.flat().length;
+  const oldClusterId = record.oldClusterId ?? logs.flat().find(({ pod }) => pod === record.source)?.clusterId;
+  let usable = logs.flat().filter(({ clusterId }) => clusterId === oldClusterId).length;
   // An acknowledged write is on a majority of the members.
   const members = Math.min(volumes.length, record.oldMembers ?? Infinity);
   const noteLoss = () => ({ ...record, mayLackWrites: record.followsLeader && usable < members / 2 });

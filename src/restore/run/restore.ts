@@ -5,6 +5,7 @@ import { RefusalError } from '../plan/refusals.ts';
 import { checkRestart } from '../plan/settings.ts';
 import { formatKeys, type Contents } from '../plan/source.ts';
 import { askMember } from './ask.ts';
+import { checkReplayRoom } from './checks.ts';
 import { confirmResume } from './confirm.ts';
 import { openAllVolumes } from './list.ts';
 import { prepare } from './prepare.ts';
@@ -15,10 +16,10 @@ import { checkScripts, checkStop, startMembers, stopMembers } from './stop-start
 import { markVolume, saveOriginal, swap, unmark, uploadSource } from './swap.ts';
 import { goBack } from './undo.ts';
 
+const MAY_LACK_WRITES = 'it may lack the writes that came after the source was read: too few WALs could be used';
 const UNVERIFIED: Readonly<Record<Unverified, string>> = {
   compacted: 'etcd accepts writes, but it has compacted the revision at which it could be compared with the source',
-  incomplete:
-    'etcd accepts writes, but it may lack those that came after the source was read: too few WALs could be used',
+  incomplete: `etcd accepts writes, but ${MAY_LACK_WRITES}`,
   unrecorded: 'etcd accepts writes, but the version that began this restore recorded nothing to compare it with',
   'no-login':
     "all members run on the restored data and have a quorum, but root has no password, so their keys were not compared with the source. With root's certificate, check the keys and disarm any alarms that the source had",
@@ -35,6 +36,7 @@ export async function restore(session: Session, source: string): Promise<'done' 
   await lock.save(null);
   if (typeof proof === 'string') {
     ports.say(`The restore has ended unverified: ${UNVERIFIED[proof]}.`);
+    if (proof !== 'incomplete' && record.mayLackWrites) ports.say(`In addition, ${MAY_LACK_WRITES}.`);
   } else {
     ports.say(
       `Restored: etcd accepts writes, and each member has the source's ${formatKeys(proof.keys ?? 0)} with the hash ${proof.hash}.`,
@@ -54,6 +56,7 @@ async function begin(session: Session, source: string): Promise<RestoreRecord> {
   if (await isSourceCurrent(session, record)) {
     await uploadSource(session, record, await session.listFolders());
   } else {
+    if (getSourcePod(source) !== null) await checkReplayRoom(session, session.getVolume(source));
     await session.lock.check();
     await session.withFolders((volume, folders) => markVolume(volume, folders, record.id));
   }

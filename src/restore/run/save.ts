@@ -40,7 +40,9 @@ export async function copyMember(session: Session, volume: Volume, reply: Member
   return snapshot ?? copyFiles(session, volume, await locateOldFiles(session, volume));
 }
 
-async function takeSnapshot({ ports, request }: Session, volume: Volume, answer: Answer): Promise<Copy | null> {
+async function takeSnapshot(session: Session, volume: Volume, answer: Answer): Promise<Copy | null> {
+  const { ports, request } = session;
+  session.lastReplay = null;
   ports.say(`Taking a snapshot of ${volume.pod}`);
   // Without a leader etcd is down already, and each transfer makes that longer.
   const copy = request.task.kind === 'restore' && !answer.hasLeader ? 'keep-copy' : 'no-copy';

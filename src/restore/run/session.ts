@@ -66,6 +66,12 @@ export class Session {
     this.givenSnapshot = request.snapshot?.format === 'archive' ? null : request.snapshot;
   }
 
+  /** Null unless this is a restore from a member. */
+  get sourcePod(): string | null {
+    const { task } = this.request;
+    return task.kind === 'restore' ? getSourcePod(task.source) : null;
+  }
+
   /** Opens the volumes that can be opened, and notes why the others can't. */
   async openVolumes(names = this.etcd.pods): Promise<void> {
     const { ports, etcd } = this;
@@ -134,8 +140,7 @@ export class Session {
 
   /** What is read last is still at hand afterwards. */
   sortSourceLast<T>(items: readonly T[], getPod: (item: T) => string): readonly T[] {
-    const { task } = this.request;
-    const source = task.kind === 'restore' ? getSourcePod(task.source) : null;
+    const source = this.sourcePod;
     return items.toSorted((a, b) => Number(getPod(a) === source) - Number(getPod(b) === source));
   }
 

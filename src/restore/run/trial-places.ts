@@ -45,7 +45,7 @@ async function listPlaces(session: Session, preferences: Preferences): Promise<r
   const unopened = hosts.filter(({ uid }) => !opened.some(({ member }) => member.uid === uid));
   return [
     ...first.map(toPlace),
-    () => (session.scratchPod ??= openScratchPod(session)),
+    () => getScratchPod(session),
     ...rest.map(toPlace),
     () => openAnotherVolume(session, unopened),
   ];
@@ -53,6 +53,10 @@ async function listPlaces(session: Session, preferences: Preferences): Promise<r
 
 function toPlace({ trials }: Volume): Place {
   return () => Promise.resolve(trials);
+}
+
+export function getScratchPod(session: Session): Promise<Trials | null> {
+  return (session.scratchPod ??= openScratchPod(session));
 }
 
 async function openScratchPod({ ports, volumes, request }: Session): Promise<Trials | null> {
