@@ -1,6 +1,6 @@
 apiVersion: v2
 name: etcd-guard
-description: Keeps etcd on Kubernetes from losing the wrong pod. An admission webhook that asks etcd before a pod is deleted or evicted.
+description: An admission webhook that protects etcd clusters on Kubernetes from pod deletions and evictions that would cause an outage.
 type: application
 version: 0.4.1
 appVersion: 0.4.1

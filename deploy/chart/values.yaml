@@ -1,22 +1,22 @@
 # Made by `npm run chart` of scripts/chart/values.ts and of deploy/webhook.
 
 image:
-  # The image, with its registry.
+  # The image repository, including its registry.
   repository: etcd-guard
-  # Its tag; if empty, the chart's appVersion.
+  # The image tag. If empty, the chart's `appVersion` is used.
   tag: ''
-  # Its digest (`sha256:…`), which then counts instead of the tag.
+  # The image digest (`sha256:…`). If set, it is used instead of the tag.
   digest: ''
-  # If empty, Kubernetes' default for such a tag.
+  # The image pull policy. If empty, Kubernetes' default applies.
   pullPolicy: ''
 
-# Secrets for the registry, such as `[{name: registry}]`.
+# Pull secrets for the registry, such as `[{name: registry}]`.
 imagePullSecrets: []
 
-# Number of replicas. While none answers, deletions of etcd pods are refused, and evictions in protected namespaces.
+# Number of replicas. While no replica responds, `webhook.failurePolicy` and `autoProtect.failurePolicy` decide what happens to deletions.
 replicaCount: 2
 
-# Requests and limits. The heap grows with the memory limit.
+# Resource requests and limits. The Node.js heap size follows the memory limit.
 resources:
   limits:
     memory: 384Mi
@@ -24,48 +24,48 @@ resources:
     cpu: 250m
     memory: 192Mi
 
-# Priority class of the pods. If empty, the ResourceQuota for it is left out, too.
+# Priority class of the pods. If empty, the ResourceQuota for the priority class is omitted too.
 priorityClassName: system-cluster-critical
 
 # Topology spread constraints of the pods. The default `affinity` already prefers different nodes and zones.
 topologySpreadConstraints: []
 
-# Labels of the nodes that may run it.
+# Node selector of the pods.
 nodeSelector: {}
 
-# Further node taints that it tolerates.
+# Additional tolerations of the pods.
 tolerations: []
 
 # Affinity of the pods. By default the replicas prefer different nodes and zones; a `podAntiAffinity` here replaces that preference.
 affinity: {}
 
 webhook:
-  # What happens to deletions while no replica answers: `Ignore` lets them through.
+  # What happens to deletions while no replica responds, in namespaces that you have labelled yourself. `Fail` denies them. `Ignore` allows them without a check.
   failurePolicy: Fail
-  # The same for evictions alone: `Ignore` leaves them to the PodDisruptionBudgets while no replica answers.
+  # Like `webhook.failurePolicy`, but only for evictions. With `Ignore`, only PodDisruptionBudgets limit evictions while no replica responds.
   evictionFailurePolicy: Fail
-  # How long the API server waits for an answer.
+  # How long the API server waits for a response from the webhook.
   timeoutSeconds: 10
-  # Port of the pods for reviews, without `hostNetwork`. Control planes of private GKE clusters reach only 443 and 10250.
+  # The port on which the pods serve the webhook, unless `hostNetwork.enabled` is set. Control planes of private GKE clusters can reach only 443 and 10250.
   port: 10250
-  # Whether the API server asks about pods that look like etcd only, so that others can be deleted while no replica answers. If null: as `matchConditions.enabled`, unless a protected pod does not look like it.
+  # Call the webhook only for pods that look like etcd, so that other pods can be deleted while no replica responds. If null, it follows `matchConditions.enabled`, but stays off if a protected pod does not look like etcd.
   etcdOnly: null
 
 matchConditions:
-  # Whether terminating pods can finish while no replica answers, since the API server itself allows their last DELETE. If null: from Kubernetes 1.30 on.
+  # Let the API server allow the final DELETE of a terminating pod by itself, so that pods can finish terminating while no replica responds. If null, it is on from Kubernetes 1.30.
   enabled: null
 
-# Which namespaces are protected. `etcd-guard init` sets the default label; to select by others only, set that one to null.
+# Selects the protected namespaces. `etcd-guard init` sets the default label. To select only by other labels, set the default label to null.
 namespaceSelector:
   matchLabels:
     etcd-guard.io/protect: enabled
 
 certificate:
-  # Who makes and renews the serving certificate: `self` (etcd-guard), `cert-manager`, or `secret` (you).
+  # Who issues and renews the serving certificate: `self` (etcd-guard), `cert-manager`, or `secret` (you).
   source: self
-  # With `cert-manager` and `secret`: the Secret with tls.crt and tls.key.
+  # The Secret with `tls.crt` and `tls.key`, for the sources `cert-manager` and `secret`.
   secretName: etcd-guard-serving
-  # With `secret`: the CA that signed it, in PEM.
+  # The CA that signed the serving certificate, in PEM format, for the source `secret`.
   caBundle: ''
 
 crds:
@@ -75,7 +75,7 @@ crds:
   keep: true
 
 networkPolicy:
-  # A NetworkPolicy that admits reviews and Prometheus, and lets etcd-guard connect anywhere.
+  # Creates a NetworkPolicy that admits all traffic to the webhook port, admits `networkPolicy.metricsFrom` to the metrics port, and allows all egress.
   enabled: true
   # Who may scrape the metrics port, as the `from` list of a NetworkPolicy rule. Your list replaces the default, which admits pods labelled `app.kubernetes.io/name: prometheus` in any namespace.
   metricsFrom:
@@ -84,22 +84,22 @@ networkPolicy:
         matchLabels:
           app.kubernetes.io/name: prometheus
 
-# More flags of `etcd-guard serve`, such as `[--log-level=debug]`.
+# Additional flags for `etcd-guard serve`, such as `[--log-level=debug]`.
 extraArgs: []
 
-# More environment variables, such as `[{name: OTEL_EXPORTER_OTLP_ENDPOINT, value: http://collector:4318}]`.
+# Additional environment variables, such as `[{name: OTEL_EXPORTER_OTLP_ENDPOINT, value: http://collector:4318}]`.
 extraEnv: []
 
-# ConfigMaps and Secrets with more of them.
+# ConfigMaps and Secrets with additional environment variables.
 extraEnvFrom: []
 
-# More volumes.
+# Additional volumes of the pods.
 extraVolumes: []
 
-# Where etcd-guard's container mounts them.
+# Additional volume mounts of the etcd-guard container.
 extraVolumeMounts: []
 
-# Sidecars. While one is not ready, its replica gets no reviews.
+# Sidecar containers. While a sidecar is not ready, its replica receives no admission requests.
 extraContainers: []
 
 # Init containers.
@@ -108,34 +108,34 @@ extraInitContainers: []
 # Merged into the pods' security context.
 podSecurityContext: {}
 
-# Merged into that of etcd-guard's container.
+# Merged into the security context of the etcd-guard container.
 containerSecurityContext: {}
 
-# Merged into the liveness probe.
+# Merged into the liveness probe. An `exec`, `tcpSocket` or `grpc` handler replaces the default `httpGet`.
 livenessProbe: {}
 
-# Merged into the readiness probe.
+# Merged into the readiness probe. An `exec`, `tcpSocket` or `grpc` handler replaces the default `httpGet`.
 readinessProbe: {}
 
-# Merged into the Deployment's strategy, which keeps a replica ready throughout.
+# Merged into the Deployment's strategy. The default rolling update keeps a replica ready at all times. With `type: Recreate`, etcd-guard is down during each upgrade.
 strategy: {}
 
 # How many old ReplicaSets are kept.
 revisionHistoryLimit: null
 
-# If null: enough for the default `--shutdown-delay` and the reviews in flight.
+# Termination grace period of the pods. If null, it is long enough for the default `--shutdown-delay` and the requests in flight.
 terminationGracePeriodSeconds: null
 
-# If empty, the cluster's DNS, also with `hostNetwork`.
+# DNS policy of the pods. If empty, the pods use the cluster's DNS, even with `hostNetwork.enabled`.
 dnsPolicy: ''
 
-# Name servers, search domains and options.
+# DNS configuration of the pods: name servers, search domains and options.
 dnsConfig: {}
 
 # Entries for /etc/hosts.
 hostAliases: []
 
-# `false` gives each pod a user namespace.
+# Set to `false` to run each pod in a user namespace.
 hostUsers: null
 
 # RuntimeClass of the pods.
@@ -144,17 +144,17 @@ runtimeClassName: ''
 # Scheduler of the pods.
 schedulerName: ''
 
-# With `false`, mount the token by `extraVolumes`: etcd-guard needs it.
+# Whether Kubernetes mounts the service account token. etcd-guard requires the token: if you set `false`, mount it with `extraVolumes` and `extraVolumeMounts`.
 automountServiceAccountToken: null
 
 podDisruptionBudget:
-  # A PodDisruptionBudget that lets drains take one replica at a time.
+  # Creates a PodDisruptionBudget, so that drains evict one replica of etcd-guard at a time.
   enabled: true
 
-# More manifests, as objects or strings. They are rendered as templates.
+# Additional manifests, as objects or strings. They are rendered as Helm templates.
 extraObjects: []
 
-# Labels for all objects, such as the one by which your Prometheus selects monitors.
+# Labels for all objects, such as the label by which your Prometheus selects PodMonitors.
 commonLabels: {}
 
 # Annotations for all objects.
@@ -176,69 +176,69 @@ serviceAnnotations: {}
 serviceAccountAnnotations: {}
 
 monitoring:
-  # For the Prometheus operator: a PodMonitor for every replica, ready or not, and the alerts.
+  # Creates a PodMonitor that scrapes every replica, ready or not, and the alerts, for the Prometheus operator.
   enabled: false
 
 autoProtect:
-  # Kubernetes 1.30 and newer: makes an EtcdGuard for each etcd of a StatefulSet or an operator that has none, and labels its namespace.
+  # Kubernetes 1.30 and newer: creates an EtcdGuard for each unprotected etcd cluster that a StatefulSet or an operator runs, and labels its namespace.
   enabled: false
-  # Lets etcd-guard read the Secrets of all namespaces, to protect etcds that ask for a certificate or a password.
+  # Lets etcd-guard read the Secrets of all namespaces, so that auto-protect can protect etcd clusters that require a client certificate or a password.
   secrets: false
-  # What happens to deletions and evictions in the namespaces that it has labelled while no replica answers in time: `Ignore` lets them through, `FailForEtcd` refuses those of etcd, `Fail` also other evictions and PVC deletions. The same PVCs wait in namespaces that you have labelled.
+  # What happens while no replica responds in time, in namespaces that auto-protect has labelled. `Ignore` allows deletions and evictions without a check. `FailForEtcd` denies them for etcd's pods and PVCs. `Fail` also denies other evictions and PVC deletions. For PVCs, this value also applies in namespaces that you have labelled yourself.
   failurePolicy: Ignore
-  # Gives its EtcdGuards deletion protection: their PVCs and namespaces can be deleted only after it is lifted. Leave it off where automation removes etcds.
+  # Turns on deletion protection in the EtcdGuards that auto-protect creates. Their PVCs and namespaces can then be deleted only after you turn deletion protection off. Leave this off where automation deletes etcd clusters.
   deletionProtection: false
 
 clientCertificate:
-  # Accepts reviews only from API servers that present a client certificate.
+  # Accepts admission requests only from API servers that present a client certificate.
   enabled: false
 
 controlPlane:
-  # For control planes by kubeadm (deploy/control-plane): etcd-guard runs on control-plane nodes, as root, and asks their etcd with the client certificate that kubeadm has put there.
+  # For kubeadm control planes (deploy/control-plane): runs etcd-guard as root on the control-plane nodes, and connects to their etcd with kubeadm's client certificate.
   enabled: false
 
 dashboard:
-  # The Grafana dashboard, as a ConfigMap with the label grafana_dashboard for Grafana's sidecar.
+  # Creates the Grafana dashboard, as a ConfigMap with the label grafana_dashboard for Grafana's sidecar.
   enabled: false
 
 exclusiveLocks:
-  # ExclusiveLocks: only named actors may change objects with certain labels.
+  # Enables ExclusiveLocks, which allow only the listed actors to change objects with certain labels.
   enabled: false
-  # What can be locked besides the usual kinds, such as `[cronjobs.batch]`.
+  # Additional resources that can be locked, such as `[cronjobs.batch]`.
   resources: []
 
 flowControl:
-  # Kubernetes 1.29 and newer: a priority level of its own for etcd-guard's requests to the API server.
+  # Kubernetes 1.29 and newer: gives etcd-guard's requests to the API server their own priority level.
   enabled: false
 
 hibernation:
-  # Kubernetes 1.30 and newer: lets the pod garbage collector delete ended pods without asking etcd-guard, for clusters that are shut down with all their nodes.
+  # Kubernetes 1.30 and newer: lets the pod garbage collector delete terminated pods without calling etcd-guard, for clusters that are shut down with all their nodes.
   enabled: false
 
 hostNetwork:
-  # For API servers that reach nodes but not pods, as some managed ones with a network plugin of their own: the replicas use the network of their node.
+  # Runs the replicas on the host network, for API servers that can reach nodes but not pods, as in some managed clusters with a custom network plugin.
   enabled: false
-  # Port of the nodes for reviews, in place of `webhook.port`.
+  # The host port for the webhook, in place of `webhook.port`.
   port: 10443
-  # Port of the nodes for metrics and probes.
+  # The host port for metrics and probes.
   metricsPort: 10080
 
 injection:
-  # Gives new etcd pods what spec.inject of their EtcdGuard names: files from ConfigMaps, a readiness gate, a longer grace period.
+  # Adds the settings in an EtcdGuard's spec.inject to new etcd pods: files from ConfigMaps, a readiness gate, a longer grace period.
   enabled: false
 
 metricsAuth:
-  # TLS on the metrics port, and a token to read it.
+  # Serves the metrics port over TLS, and requires a bearer token.
   enabled: false
 
 openshift:
-  # For OpenShift, which assigns user ids to each namespace and refuses pods that ask for others.
+  # Omits the fixed user and group ids, because OpenShift assigns ids to each namespace and rejects pods that request others.
   enabled: false
 
 restarts:
-  # Kubernetes 1.30 and newer: judges changes that end a running pod, or restart etcd in it, like an eviction of that pod.
+  # Kubernetes 1.30 and newer: checks pod updates that stop a running pod, or restart etcd in it, like an eviction of that pod.
   enabled: false
 
 roleFloor:
-  # Kubernetes 1.30 and newer: a policy in the API server that protects the leader while etcd-guard is down.
+  # Kubernetes 1.30 and newer: installs an admission policy in the API server that protects the leader while etcd-guard is down.
   enabled: false

@@ -47,12 +47,12 @@ spec:
         # After those that were there before it, so that they stand where they always have; empty when all is well.
         - name: Reason
           type: string
-          description: The most severe problem; empty when all is well.
+          description: The most severe problem. Empty if there is no problem.
           jsonPath: .status.reason
         # The columns above are current only if the last check is recent.
         - name: Last Check
           type: date
-          description: Time since the last check. Over ten minutes means etcd-guard is down.
+          description: Time since the last check. More than ten minutes means that etcd-guard is down.
           jsonPath: .status.lastCheckTime
         - name: Deletion Protection
           type: boolean
@@ -63,8 +63,8 @@ spec:
         openAPIV3Schema:
           type: object
           description: >-
-            EtcdGuard keeps the pods of one etcd cluster from being deleted or evicted where that would cost
-            the leader or the quorum. Set spec.suspend first to take a whole cluster down.
+            EtcdGuard protects the pods of one etcd cluster. It denies deletions and evictions that would
+            remove the leader or break the quorum. To shut down the whole cluster, set spec.suspend first.
           required: [spec]
           properties:
             apiVersion:
@@ -77,14 +77,16 @@ spec:
               type: object
             spec:
               type: object
-              description: Which pods are guarded, how their etcd is reached, and what is refused.
+              description: >-
+                Which pods are protected, how etcd-guard connects to their etcd members, and which requests
+                are denied.
               required: [selector]
               properties:
                 selector:
                   type: object
                   description: >-
-                    Selects the pods of one etcd cluster in this namespace. It must not be empty, and no pod
-                    may be selected by two EtcdGuards: such a pod can't be deleted at all.
+                    Selects the pods of one etcd cluster in this namespace. The selector must not be empty.
+                    A pod must not be selected by two EtcdGuards: every deletion of such a pod is denied.
                   x-kubernetes-map-type: atomic
                   minProperties: 1
                   properties:
@@ -120,7 +122,7 @@ spec:
                             enum: [In, NotIn, Exists, DoesNotExist]
                           values:
                             type: array
-                            description: For In and NotIn at least one; none for Exists and DoesNotExist.
+                            description: At least one value for In and NotIn. No values for Exists and DoesNotExist.
                             x-kubernetes-list-type: atomic
                             items:
                               type: string
@@ -134,45 +136,45 @@ spec:
                 suspend:
                   type: boolean
                   description: >-
-                    true: this etcd is being shut down on purpose, and each of its pods may be deleted, with
-                    a warning. Set it to false before etcd is started again.
+                    Set to true to shut down this etcd cluster on purpose. Every pod can then be deleted,
+                    with a warning. Set it to false before you start etcd again.
                 members:
                   type: object
-                  description: How the client API of the members is reached.
+                  description: How etcd-guard connects to the members' client API.
                   default: {}
                   properties:
                     port:
                       type: integer
                       format: int32
                       description: >-
-                        The port of etcd's client API in the pods. If unset, it is detected in each pod: the
-                        port of etcd's --listen-client-urls, else the container port named client, else
-                        2379. That is why the field has no default.
+                        The port of etcd's client API in the pods. The field has no fixed default. If it is
+                        unset, etcd-guard detects the port in each pod: the port of --listen-client-urls,
+                        otherwise the container port named client, otherwise 2379.
                       minimum: 1
                       maximum: 65535
                     voters:
                       type: integer
                       format: int32
                       description: >-
-                        How many voters etcd should have. While it has fewer, a healthy voter may be deleted
-                        only if a quorum of this number is left. Defaults to the number that etcd once had,
-                        up to the replicas of the pods' StatefulSet.
+                        How many voters the cluster should have. While it has fewer, a healthy voter can be
+                        deleted only if a quorum of this number remains. Defaults to the number of voters
+                        that the cluster had earlier, capped at the replicas of the pods' StatefulSet.
                       minimum: 1
                       maximum: 1000
                     runOn:
                       type: string
                       enum: [Pods, Nodes]
                       description: >-
-                        Nodes: the pods are stand-ins for members that run outside of them on the same
-                        nodes, as in a control plane, and stop when the node does. Container state then says
-                        nothing about the members, and a member without a running pod is not healthy.
-                        Defaults to Pods.
+                        Where the members run. With Pods, the default, they run in the selected pods. With
+                        Nodes, the pods are stand-ins for members that run directly on the same nodes, as in
+                        a control plane, and that stop when their node stops. Container state then says
+                        nothing about the members, and a member without a running stand-in is not healthy.
                     tls:
                       type: object
                       description: >-
-                        Connect to the members with TLS; if unset, plain HTTP is used. Certificates and key
-                        come from one Secret with the usual keys (secretName), or from ca, cert and
-                        keySecret. Each object is read again when it changes.
+                        Connect to the members with TLS. If unset, plain HTTP is used. The certificates and
+                        the key come either from one Secret with the usual keys (secretName), or from ca,
+                        cert and keySecret. Each Secret or ConfigMap is read again when it changes.
                       x-kubernetes-validations:
                         - rule: '!has(self.secretName) || !(has(self.ca) || has(self.cert) || has(self.keySecret))'
                           message: >-
@@ -193,8 +195,8 @@ spec:
                         secretName:
                           type: string
                           description: >-
-                            A Secret in this namespace with the keys ca.crt and, where etcd asks for a
-                            client certificate, tls.crt and tls.key. Not together with ca, cert and
+                            A Secret in this namespace with the key ca.crt and, if etcd requires a client
+                            certificate, the keys tls.crt and tls.key. Can't be combined with ca, cert or
                             keySecret.
                           maxLength: 253
                           pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
@@ -219,7 +221,7 @@ spec:
                                   pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                                 key:
                                   type: string
-                                  description: The key of its data.
+                                  description: The key in the Secret's data.
                                   maxLength: 253
                                   pattern: '^[-._a-zA-Z0-9]+$'
                             configMap:
@@ -234,14 +236,14 @@ spec:
                                   pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                                 key:
                                   type: string
-                                  description: The key of its data.
+                                  description: The key in the ConfigMap's data.
                                   maxLength: 253
                                   pattern: '^[-._a-zA-Z0-9]+$'
                         cert:
                           type: object
                           description: >-
-                            The client certificate, in PEM, where etcd asks for one. Its key is named by
-                            keySecret.
+                            The client certificate in PEM format, if etcd requires one. keySecret names its
+                            private key.
                           x-kubernetes-validations:
                             - rule: has(self.secret) != has(self.configMap)
                               message: name either secret or configMap
@@ -258,7 +260,7 @@ spec:
                                   pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                                 key:
                                   type: string
-                                  description: The key of its data.
+                                  description: The key in the Secret's data.
                                   maxLength: 253
                                   pattern: '^[-._a-zA-Z0-9]+$'
                             configMap:
@@ -273,7 +275,7 @@ spec:
                                   pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                                 key:
                                   type: string
-                                  description: The key of its data.
+                                  description: The key in the ConfigMap's data.
                                   maxLength: 253
                                   pattern: '^[-._a-zA-Z0-9]+$'
                         keySecret:
@@ -288,34 +290,36 @@ spec:
                               pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                             key:
                               type: string
-                              description: The key of its data.
+                              description: The key in the Secret's data.
                               maxLength: 253
                               pattern: '^[-._a-zA-Z0-9]+$'
                         fromNode:
                           type: boolean
                           description: >-
-                            Take the CA and the client certificate from the files of the node on which
-                            etcd-guard runs (serve --control-plane-cert). Only for EtcdGuards in the
-                            namespace etcd-control-plane.
+                            Read the CA and the client certificate from files on the node where etcd-guard
+                            runs (serve --control-plane-cert). Allowed only for EtcdGuards in the namespace
+                            etcd-control-plane.
                         insecureSkipVerify:
                           type: boolean
                           description: >-
-                            Accept any server certificate: for etcd's --auto-tls, where certificates are
-                            self-signed. Any server that answers at a member's address is then trusted.
+                            Accept any server certificate. Use this with etcd's --auto-tls, where the
+                            certificates are self-signed. etcd-guard then trusts any server that responds at
+                            a member's address.
                         serverName:
                           type: string
                           description: >-
-                            The name that the members' certificates are checked against; {pod} stands for
-                            the name of the pod, as in {pod}.etcd.default.svc. If unset, a certificate may
-                            have the pod's name in DNS (HOSTNAME.SUBDOMAIN.NAMESPACE.svc, shorter or with
-                            the cluster's domain) or the address at which the pod is reached.
+                            The name that the members' certificates must contain. {pod} stands for the pod's
+                            name, as in {pod}.etcd.default.svc. If unset, a certificate must contain either
+                            the address at which the pod is reached, or the pod's DNS name
+                            (HOSTNAME.SUBDOMAIN.NAMESPACE.svc, a shorter form, or that name with the cluster
+                            domain).
                           maxLength: 253
                           pattern: '^([-.a-zA-Z0-9]|\{pod\})+$'
                     auth:
                       type: object
                       description: >-
-                        Log in to etcd. If unset, etcd-guard does not log in, which is enough where etcd's
-                        authentication is off or the client certificate names the user.
+                        The user and password with which etcd-guard authenticates to etcd. Leave it unset if
+                        etcd's authentication is off, or if the client certificate names the user.
                       x-kubernetes-validations:
                         - rule: '!has(self.secretName) || !(has(self.username) || has(self.user) || has(self.password))'
                           message: >-
@@ -329,8 +333,8 @@ spec:
                         secretName:
                           type: string
                           description: >-
-                            A Secret in this namespace with the keys username and password. It is read again
-                            when it changes. Not together with username, user and password.
+                            A Secret in this namespace with the keys username and password. The Secret is
+                            read again when it changes. Can't be combined with username, user or password.
                           maxLength: 253
                           pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                         username:
@@ -345,12 +349,14 @@ spec:
                               pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                             key:
                               type: string
-                              description: The key of its data.
+                              description: The key in the Secret's data.
                               maxLength: 253
                               pattern: '^[-._a-zA-Z0-9]+$'
                         user:
                           type: string
-                          description: The name of the user, where no Secret has it. Without username and user it is root.
+                          description: >-
+                            The name of the user, if no Secret contains it. If neither username nor user is
+                            set, the user is root.
                           minLength: 1
                           maxLength: 512
                           pattern: '^\S(.*\S)?$'
@@ -366,15 +372,15 @@ spec:
                               pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                             key:
                               type: string
-                              description: The key of its data.
+                              description: The key in the Secret's data.
                               maxLength: 253
                               pattern: '^[-._a-zA-Z0-9]+$'
                     addresses:
                       type: object
                       description: >-
                         Addresses for members that can't be reached at their pod's IP. Maps a pod name (with
-                        runOn: Nodes, also a node name) to host or host:port, IPv6 in brackets. Pods that
-                        are not named here keep their IP.
+                        runOn: Nodes, also a node name) to host or host:port. Write IPv6 addresses in
+                        brackets. Pods that are not listed are reached at their IP.
                       maxProperties: 1000
                       x-kubernetes-validations:
                         - rule: "self.all(pod, size(pod) <= 253 && pod.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'))"
@@ -385,25 +391,26 @@ spec:
                         pattern: '^(\[[0-9a-fA-F:.]+\]|[^\s:/\[\]]+)(:[1-9][0-9]{0,4})?$'
                 policy:
                   type: object
-                  description: What is refused, and to whom. Every field has a default.
+                  description: Which requests are denied, and for which callers. Every field has a default.
                   default: {}
                   properties:
                     leader:
                       type: string
                       description: >-
-                        What happens when a caller that is not named in handOff deletes the leader. Deny
-                        refuses; HandOff moves leadership to a healthy follower first, for everybody.
+                        What happens when a caller that is not listed in handOff deletes the leader. Deny
+                        denies the request. HandOff first transfers leadership to a healthy follower, for
+                        every caller.
                       enum: [Deny, HandOff]
                       default: Deny
                     handOff:
                       type: array
                       description: >-
-                        Callers for whom leadership is moved first, instead of refusing to delete the
-                        leader: Evictions (every eviction, as kubectl drain and autoscalers make them),
-                        Controllers (Kubernetes controllers that delete a pod to replace it, so that
-                        rollouts proceed and pods leave tainted nodes), user names, and group:NAME. An empty
-                        list means nobody. Other spellings of the two keywords are refused, since they would
-                        be read as user names.
+                        Callers for whom etcd-guard transfers leadership, instead of denying the deletion of
+                        the leader. An entry is a user name, group:NAME, or one of two keywords. Evictions
+                        means every eviction, such as those of kubectl drain and autoscalers. Controllers
+                        means the Kubernetes controllers that delete a pod to replace it, so that rollouts
+                        proceed and pods leave tainted nodes. An empty list means nobody. Other spellings of
+                        the keywords are rejected, because they would be read as user names.
                       default: [Evictions, Controllers]
                       maxItems: 64
                       x-kubernetes-list-type: atomic
@@ -420,9 +427,9 @@ spec:
                     exempt:
                       type: array
                       description: >-
-                        Callers that may delete and evict every pod, unchecked and with a warning, such as
-                        an operator that looks after the quorum itself: user names, and group:NAME. Their
-                        deletions count when others are judged.
+                        Callers that can delete and evict every pod, without a check and with a warning,
+                        such as an operator that protects the quorum itself. An entry is a user name or
+                        group:NAME. Their deletions are taken into account when other deletions are checked.
                       maxItems: 64
                       x-kubernetes-list-type: atomic
                       items:
@@ -438,49 +445,49 @@ spec:
                     quorum:
                       type: string
                       description: >-
-                        What happens when too few healthy voters would be left. Enforce refuses; Warn allows
-                        with a warning, even for the only member of an etcd, and the cluster stops serving.
+                        What happens when a deletion would leave too few healthy voters for a quorum.
+                        Enforce denies the deletion. Warn allows it with a warning, even for the only
+                        member, and the cluster then stops serving.
                       enum: [Enforce, Warn]
                       default: Enforce
                     unknown:
                       type: string
                       description: >-
-                        What happens when etcd can't be judged: it does not answer, or not in time, or its
-                        members disagree. Deny refuses; Allow allows with a warning, even for the leader.
-                        AllowUntilSeen acts like Allow until etcd-guard has first seen a quorum of this
-                        etcd, and refuses from then on.
+                        What happens when etcd-guard can't determine the state of etcd, because etcd does
+                        not respond in time or its members disagree. Deny denies the deletion. Allow allows
+                        it with a warning, even for the leader. AllowUntilSeen acts like Allow until
+                        etcd-guard first sees a quorum of this cluster, and like Deny from then on.
                       enum: [Deny, Allow, AllowUntilSeen]
                       default: Deny
                     shutdown:
                       type: string
                       description: >-
-                        What happens when a StatefulSet of this etcd is deleted, scaled to 0, or updated
-                        with the strategy Recreate. Deny, the default, refuses changes that would break the
-                        quorum; Allow allows the change and the deletion of all its pods, unchecked and with
-                        a warning. With Allow, the operator of the custom resource that owns a pod or a PVC
-                        is also warned instead of refused.
+                        What happens when a StatefulSet of this cluster is deleted, scaled to 0, or updated
+                        with the strategy Recreate. Deny, the default, denies changes that would break the
+                        quorum. Allow allows the change and the deletion of all of the StatefulSet's pods,
+                        without a check and with a warning. With Allow, the operator of the custom resource
+                        that owns a pod or a PVC also gets a warning instead of a denial.
                       enum: [Deny, Allow]
                     deletionProtection:
                       type: boolean
                       description: >-
-                        Keeps the PVCs in status.volumes even if etcd is stopped or deleted, or this
-                        EtcdGuard is suspended. While it has such PVCs, neither this EtcdGuard nor its
-                        namespace can be deleted (from Kubernetes 1.30 on). Set it to false to delete the
-                        data. Off if it is not set.
+                        Denies the deletion of the PVCs in status.volumes, even if etcd is stopped or
+                        deleted, or this EtcdGuard is suspended. From Kubernetes 1.30 on, neither this
+                        EtcdGuard nor its namespace can be deleted while it has such PVCs. Set it to false
+                        before you delete the data. If unset, deletion protection is off.
                     maxRaftLag:
                       type: integer
                       format: int64
-                      description: >-
-                        A follower this many raft entries behind no longer counts as healthy.
+                      description: A follower that is this many raft entries behind no longer counts as healthy.
                       default: 1000
                       minimum: 1
                       maximum: 9007199254740991
                 inject:
                   type: object
                   description: >-
-                    What is injected into new pods, if they are selected, have the label
-                    etcd-guard.io/inject: enabled, and the component injection is installed. Existing pods
-                    are not changed.
+                    What etcd-guard injects into new pods. It applies to selected pods that have the label
+                    etcd-guard.io/inject: enabled, and requires the component injection. Existing pods are
+                    not changed.
                   properties:
                     files:
                       type: array
@@ -497,44 +504,46 @@ spec:
                           configMap:
                             type: string
                             description: >-
-                              A ConfigMap in this namespace. Pods start without it too, and are given its
-                              files once it exists.
+                              A ConfigMap in this namespace. Pods start even if the ConfigMap does not
+                              exist, and get its files once it does.
                             maxLength: 253
                             pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                           mountPath:
                             type: string
                             description: >-
-                              The directory that has the ConfigMap's files: absolute, without colons, and
-                              without a trailing slash. A container that has something else there keeps it.
+                              The directory where the ConfigMap's files are mounted. The path must be
+                              absolute, without colons and without a trailing slash. A container that
+                              already has a mount there keeps its own mount.
                             maxLength: 512
                             pattern: '^(/([^/:.][^/:]*|\.[^/:.][^/:]*|\.\.[^/:]+))+$'
                           # Not initContainers: the kustomize of kubectl 1.20 and older takes every
                           # field of that name for a pod's.
                           inInitContainers:
                             type: boolean
-                            description: Whether it is also mounted into init containers.
+                            description: Whether the ConfigMap is also mounted into init containers.
                             default: false
                     readinessGate:
                       type: boolean
                       description: >-
-                        Whether pods are ready only once their member is a healthy voter that has caught up,
-                        so that a rolling update waits for that: the readiness gate etcd-guard.io/InSync.
-                        Needs podManagementPolicy Parallel, and peers that find each other before they are
-                        ready. While etcd-guard is down, no new pod becomes ready.
+                        Adds the readiness gate etcd-guard.io/InSync. A pod is then Ready only when its
+                        member is a healthy voter that has caught up with the leader, so a rolling update
+                        waits for each member. Requires podManagementPolicy Parallel, and peers that can
+                        find each other before they are Ready. While etcd-guard is down, no new pod becomes
+                        Ready.
                       default: false
                     terminationGracePeriodSeconds:
                       type: integer
                       format: int64
                       description: >-
-                        The minimum grace period of new pods, so that etcd can hand over leadership before
-                        it exits. A longer period is kept. If unset, the period is not changed.
+                        The minimum grace period of new pods, so that etcd can transfer leadership before it
+                        exits. A longer period is kept. If unset, the period is not changed.
                       minimum: 1
                       maximum: 86400
             status:
               type: object
               description: >-
-                The cluster as etcd-guard last saw it. Decisions query etcd directly, and don't rely on it,
-                except for disruptedPods.
+                The cluster as etcd-guard last saw it. To decide on a deletion, etcd-guard queries etcd
+                directly and does not rely on this status, except for disruptedPods.
               properties:
                 observedGeneration:
                   type: integer
@@ -544,36 +553,38 @@ spec:
                 reason:
                   type: string
                   description: >-
-                    The reason of the most severe condition that is not True, or absent: first DataKept,
-                    then Accepted, InForce, Writable, Progressing, Reachable, Healthy without a leader,
-                    ServiceFound, Healthy, Resilient and Injects. Until a quorum has been seen, Injects
-                    comes right after InForce: the EtcdGuard may exist only to inject.
+                    The reason of the most severe condition that is not True. Absent if there is none. The
+                    order of severity is DataKept, Accepted, InForce, Writable, Progressing, Reachable,
+                    Healthy (without a leader), ServiceFound, Healthy, Resilient, Injects. Until a quorum
+                    has been seen, Injects comes right after InForce, because the EtcdGuard may exist only
+                    for injection.
                   minLength: 1
                   maxLength: 1024
                   pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$'
                 leader:
                   type: string
-                  description: The pod whose member leads, as a quorum confirms it; absent if none does.
+                  description: The pod of the leader, as confirmed by a quorum. Absent if no leader is confirmed.
                 voters:
                   type: integer
                   format: int32
                   description: >-
-                    Voting members in etcd's member list. A deleted pod's member stays in it. While
-                    Reachable is not True it is the number that was last known.
+                    The number of voting members in etcd's member list. The member of a deleted pod stays in
+                    that list. While Reachable is not True, this is the last known number.
                   minimum: 0
                 expectedVoters:
                   type: integer
                   format: int32
                   description: >-
-                    How many voters there should be, if more than there are: spec.members.voters, or the
-                    number that etcd once had, up to the replicas of the pods' StatefulSet.
+                    How many voters the cluster should have. Present only if it has fewer. The number is
+                    spec.members.voters, or else the number of voters that the cluster had earlier, capped
+                    at the replicas of the pods' StatefulSet.
                   minimum: 0
                 healthyVoters:
                   type: integer
                   format: int32
                   description: >-
-                    Voters that answer, agree on the leader, don't lag, and are neither terminating nor
-                    about to be deleted.
+                    The number of voters that respond, agree on the leader, don't lag, and are neither
+                    terminating nor about to be deleted.
                   minimum: 0
                 health:
                   type: string
@@ -582,7 +593,7 @@ spec:
                 quorum:
                   type: integer
                   format: int32
-                  description: How many healthy voters the cluster needs, more than half of all voters.
+                  description: How many healthy voters the cluster needs. That is more than half of all voters.
                   minimum: 0
                 disruptionsAllowed:
                   type: integer
@@ -611,26 +622,29 @@ spec:
                         pattern: '^[1-9a-f][0-9a-f]{0,15}$'
                       role:
                         type: string
-                        description: Learners have no vote.
+                        description: The member's role. Learners have no vote.
                         enum: [Leader, Follower, Learner]
                       health:
                         type: string
                         description: >-
-                          Healthy counts towards the quorum. Unhealthy answers, but lags, disagrees, is
-                          corrupt or about to be deleted. Unknown does not answer.
+                          A Healthy member counts towards the quorum. An Unhealthy member responds, but
+                          lags, disagrees with the others, is corrupt, or is about to be deleted. An Unknown
+                          member does not respond.
                         enum: [Healthy, Unhealthy, Unknown]
                       lag:
                         type: integer
                         format: int64
-                        description: Entries behind the furthest voter; absent if it is not known.
+                        description: >-
+                          How many raft entries the member is behind the most advanced voter. Absent if
+                          unknown.
                         minimum: 0
                 disruptedPods:
                   type: object
                   description: >-
-                    Pods whose deletion was allowed and that may not be gone yet, by pod uid. Each counts as
-                    not healthy until it is seen terminating or gone, or for 120 s. Written by etcd-guard
-                    before it allows a deletion; removing an entry by hand lets another member be deleted
-                    too early.
+                    Reservations, by pod uid: pods whose deletion was allowed, and that may still exist.
+                    Each pod counts as not healthy until etcd-guard sees it terminating or gone, or for 120
+                    s. etcd-guard writes the entry before it allows the deletion. If you remove an entry by
+                    hand, another member can be deleted too early.
                   additionalProperties:
                     type: object
                     required: [pod, time, by, reason]
@@ -648,35 +662,36 @@ spec:
                       handOffTo:
                         type: string
                         description: >-
-                          The member that leadership is moved to first, as a hexadecimal id. It is protected
-                          like the leader while this entry exists.
+                          The hexadecimal id of the member to which leadership is transferred first. That
+                          member is protected like the leader while this entry exists.
                         pattern: '^[1-9a-f][0-9a-f]{0,15}$'
                       reason:
                         type: string
                         description: >-
-                          Why it was allowed, such as Spared. The same request, repeated to any replica, is
-                          allowed again for the same reason.
+                          Why the deletion was allowed, such as Spared. If the same request is repeated, any
+                          replica allows it again for the same reason.
                         maxLength: 64
                         pattern: '^[A-Z][A-Za-z]*$'
                       claim:
                         type: string
                         description: >-
-                          Set if the allowed deletion is of this PVC, which holds the pod's data, and not of
-                          the pod. The key is then the PVC's uid.
+                          The PVC that holds the pod's data. Set if the allowed request deletes this PVC
+                          instead of the pod. The key of the entry is then the PVC's uid.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 volumes:
                   type: object
                   description: >-
-                    What each volume held when its pod last answered, by the uid of its PVC, or of the pod
-                    if it has none. Its data is not deleted while the other voters have another cluster id
-                    or a lower raft index. Renewed with the rest of the status.
+                    What each volume held when its pod last responded. The key is the uid of the PVC, or of
+                    the pod if it has no PVC. etcd-guard denies the deletion of a volume's data while the
+                    other voters have another cluster id or a lower raft index. Updated with the rest of the
+                    status.
                   additionalProperties:
                     type: object
                     properties:
                       pod:
                         type: string
-                        description: The pod that last used it.
+                        description: The pod that last used the volume.
                       claim:
                         type: string
                         description: The name of the PersistentVolumeClaim.
@@ -684,24 +699,25 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       member:
                         type: string
-                        description: The member that the pod answered as, hexadecimal.
+                        description: The member id that the pod reported, in hexadecimal.
                         pattern: ^[1-9a-f][0-9a-f]{0,15}$
                       clusterId:
                         type: string
-                        description: The cluster id that it answered with, hexadecimal.
+                        description: The cluster id that the pod reported, in hexadecimal.
                         maxLength: 16
                       raftIndex:
                         type: string
-                        description: The raft index that it had reached, decimal.
+                        description: The raft index that the member had reached, in decimal.
                         pattern: ^[0-9]{1,20}$
                       removed:
                         type: boolean
                         description: >-
-                          True once etcd no longer lists the member, and has all of the PVC's data. Only
-                          then may the garbage collector delete a PVC that has deletion protection.
+                          True once etcd no longer lists the member, and the cluster has all of the PVC's
+                          data. Only then can the garbage collector delete a PVC that has deletion
+                          protection.
                       deletedOwners:
                         type: array
-                        description: The uids of the PVC's owners that are custom resources, and were deleted.
+                        description: The uids of deleted custom resources that own the PVC.
                         items:
                           type: string
                     required:
@@ -713,30 +729,31 @@ spec:
                   type: string
                   format: date-time
                   description: >-
-                    When etcd-guard last checked the cluster. While it runs, this is at most two minutes
-                    old, or more with many EtcdGuards: five minutes with a thousand. If it is older than ten
-                    minutes, etcd-guard is down, and the rest of the status is just as old.
+                    When etcd-guard last checked the cluster. While etcd-guard runs, this time is at most
+                    two minutes old, or up to five minutes with a thousand EtcdGuards. If it is older than
+                    ten minutes, etcd-guard is down, and the rest of the status is just as old.
                 quorumSeenTime:
                   type: string
                   format: date-time
                   description: >-
-                    When etcd-guard first saw a quorum of this etcd. It is never cleared: with
-                    policy.unknown AllowUntilSeen the EtcdGuard is in force from then on.
+                    When etcd-guard first saw a quorum of this cluster. The field is never cleared. With
+                    policy.unknown AllowUntilSeen, the EtcdGuard is enforcing from this time on.
                 conditions:
                   type: array
                   description: >-
-                    Reachable: enough members answer to judge the cluster. Healthy: there is a leader and
-                    all voters are healthy. Accepted: the spec is valid, no other EtcdGuard selects its
-                    pods, and the webhook is asked about them. Resilient: there are enough voters to lose
-                    one, no learner is behind, and neither a quorum on one node nor data that goes with its
-                    pod is known. InForce, only with policy.unknown AllowUntilSeen: a quorum has been seen,
-                    so what can't be judged is refused. Injects, present only when False: spec.inject has no
-                    effect, as the component injection is not installed. DataKept, present only when False:
-                    some members lose their data with their pods, as their PVCs are being deleted, or the
-                    owner of their PVCs is. DeletionProtected, only with policy.deletionProtection: there
-                    are PVCs that it keeps. The rest are also present only when False. Writable: etcd has an
-                    alarm. Progressing: etcd-guard holds up a rollout. ServiceFound: the headless Service of
-                    the pods does not exist.
+                    Reachable: enough members respond to determine the cluster's state. Healthy: there is a
+                    leader, and all voters are healthy. Accepted: the spec is valid, no other EtcdGuard
+                    selects the pods, and the API server calls the webhook for them. Resilient: the cluster
+                    can lose a voter, no learner is behind, the quorum is not known to depend on a single
+                    node, and no data is known to be deleted with its pod. Two conditions depend on the
+                    policy. InForce (with policy.unknown AllowUntilSeen): a quorum has been seen, so
+                    deletions that can't be checked are denied. DeletionProtected (with
+                    policy.deletionProtection): at least one PVC is protected. The others are present only
+                    when False. Injects: spec.inject has no effect, because the component injection is not
+                    installed. DataKept: some members will lose their data with their pods, because their
+                    PVCs, or the owner of their PVCs, are being deleted. Writable: etcd has an alarm.
+                    Progressing: etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service
+                    does not exist.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:
@@ -746,13 +763,13 @@ spec:
                       type:
                         type: string
                         description: >-
-                          Reachable, Healthy, Accepted, Resilient, InForce, Injects, DataKept, Writable,
-                          Progressing or ServiceFound.
+                          Reachable, Healthy, Accepted, Resilient, InForce, DeletionProtected, Injects,
+                          DataKept, Writable, Progressing or ServiceFound.
                         minLength: 1
                         maxLength: 316
                       status:
                         type: string
-                        description: Unknown if it can't be determined.
+                        description: True, False, or Unknown if the condition can't be determined.
                         enum: ['True', 'False', Unknown]
                       observedGeneration:
                         type: integer
@@ -763,14 +780,14 @@ spec:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When status last changed.
+                        description: When the status of the condition last changed.
                       reason:
                         type: string
-                        description: The cause in one word, for programs.
+                        description: The cause, as a machine-readable word. etcd-guard explain REASON describes it.
                         minLength: 1
                         maxLength: 1024
                         pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$'
                       message:
                         type: string
-                        description: The cause in a sentence, for people.
+                        description: The cause, as a human-readable sentence.
                         maxLength: 32768

@@ -59,32 +59,32 @@ const IS_FAIL = 'eq .Values.autoProtect.failurePolicy "Fail"';
 export const VALUES: readonly Value[] = [
   {
     name: 'image.repository',
-    description: 'The image, with its registry.',
+    description: 'The image repository, including its registry.',
     schema: STRING,
     defaultValue: 'etcd-guard',
   },
   {
     name: 'image.tag',
-    description: "Its tag; if empty, the chart's appVersion.",
+    description: "The image tag. If empty, the chart's `appVersion` is used.",
     schema: STRING,
     defaultValue: '',
   },
   {
     name: 'image.digest',
-    description: 'Its digest (`sha256:…`), which then counts instead of the tag.',
+    description: 'The image digest (`sha256:…`). If set, it is used instead of the tag.',
     schema: { ...STRING, pattern: '^(sha256:[0-9a-f]{64})?$' },
     defaultValue: '',
   },
   {
     name: 'image.pullPolicy',
-    description: "If empty, Kubernetes' default for such a tag.",
+    description: "The image pull policy. If empty, Kubernetes' default applies.",
     schema: { enum: ['', 'Always', 'IfNotPresent', 'Never'] },
     into: `${CONTAINER}.imagePullPolicy`,
     defaultValue: '',
   },
   {
     name: 'imagePullSecrets',
-    description: 'Secrets for the registry, such as `[{name: registry}]`.',
+    description: 'Pull secrets for the registry, such as `[{name: registry}]`.',
     schema: OBJECTS,
     into: `${POD}.imagePullSecrets`,
     defaultValue: [],
@@ -92,19 +92,19 @@ export const VALUES: readonly Value[] = [
   {
     name: 'replicaCount',
     description:
-      'Number of replicas. While none answers, deletions of etcd pods are refused, and evictions in protected namespaces.',
+      'Number of replicas. While no replica responds, `webhook.failurePolicy` and `autoProtect.failurePolicy` decide what happens to deletions.',
     schema: { type: 'integer', minimum: 1 },
     at: 'Deployment spec.replicas',
   },
   {
     name: 'resources',
-    description: 'Requests and limits. The heap grows with the memory limit.',
+    description: 'Resource requests and limits. The Node.js heap size follows the memory limit.',
     schema: MAP,
     at: `${CONTAINER}.resources`,
   },
   {
     name: 'priorityClassName',
-    description: 'Priority class of the pods. If empty, the ResourceQuota for it is left out, too.',
+    description: 'Priority class of the pods. If empty, the ResourceQuota for the priority class is omitted too.',
     schema: STRING,
     at: `${POD}.priorityClassName`,
   },
@@ -118,14 +118,14 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'nodeSelector',
-    description: 'Labels of the nodes that may run it.',
+    description: 'Node selector of the pods.',
     schema: STRING_MAP,
     into: `${POD}.nodeSelector`,
     defaultValue: {},
   },
   {
     name: 'tolerations',
-    description: 'Further node taints that it tolerates.',
+    description: 'Additional tolerations of the pods.',
     schema: OBJECTS,
     into: `${POD}.tolerations`,
     defaultValue: [],
@@ -140,7 +140,8 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'webhook.failurePolicy',
-    description: 'What happens to deletions while no replica answers: `Ignore` lets them through.',
+    description:
+      'What happens to deletions while no replica responds, in namespaces that you have labelled yourself. `Fail` denies them. `Ignore` allows them without a check.',
     schema: { enum: ['Fail', 'Ignore'] },
     webhookTemplates: setFailurePolicies(['pods', 'claims', 'restarts'], '.Values.webhook.failurePolicy'),
     defaultValue: 'Fail',
@@ -148,60 +149,60 @@ export const VALUES: readonly Value[] = [
   {
     name: 'webhook.evictionFailurePolicy',
     description:
-      'The same for evictions alone: `Ignore` leaves them to the PodDisruptionBudgets while no replica answers.',
+      'Like `webhook.failurePolicy`, but only for evictions. With `Ignore`, only PodDisruptionBudgets limit evictions while no replica responds.',
     schema: { enum: ['Fail', 'Ignore'] },
     defaultValue: 'Fail',
   },
   {
     name: 'webhook.timeoutSeconds',
-    description: 'How long the API server waits for an answer.',
+    description: 'How long the API server waits for a response from the webhook.',
     schema: { type: 'integer', minimum: 1, maximum: 30 },
     at: `${WEBHOOK}.timeoutSeconds`,
   },
   {
     name: 'webhook.port',
     description:
-      'Port of the pods for reviews, without `hostNetwork`. Control planes of private GKE clusters reach only 443 and 10250.',
+      'The port on which the pods serve the webhook, unless `hostNetwork.enabled` is set. Control planes of private GKE clusters can reach only 443 and 10250.',
     schema: PORT,
     at: `${CONTAINER}.ports.https.containerPort`,
   },
   {
     name: 'webhook.etcdOnly',
     description:
-      'Whether the API server asks about pods that look like etcd only, so that others can be deleted while no replica answers. If null: as `matchConditions.enabled`, unless a protected pod does not look like it.',
+      'Call the webhook only for pods that look like etcd, so that other pods can be deleted while no replica responds. If null, it follows `matchConditions.enabled`, but stays off if a protected pod does not look like etcd.',
     schema: NULLABLE_BOOLEAN,
     defaultValue: null,
   },
   {
     name: 'matchConditions.enabled',
     description:
-      'Whether terminating pods can finish while no replica answers, since the API server itself allows their last DELETE. If null: from Kubernetes 1.30 on.',
+      'Let the API server allow the final DELETE of a terminating pod by itself, so that pods can finish terminating while no replica responds. If null, it is on from Kubernetes 1.30.',
     schema: NULLABLE_BOOLEAN,
     defaultValue: null,
   },
   {
     name: 'namespaceSelector',
     description:
-      'Which namespaces are protected. `etcd-guard init` sets the default label; to select by others only, set that one to null.',
+      'Selects the protected namespaces. `etcd-guard init` sets the default label. To select only by other labels, set the default label to null.',
     schema: MAP,
     defaultValue: { matchLabels: PROTECTED },
   },
   {
     name: 'certificate.source',
     description:
-      'Who makes and renews the serving certificate: `self` (etcd-guard), `cert-manager`, or `secret` (you).',
+      'Who issues and renews the serving certificate: `self` (etcd-guard), `cert-manager`, or `secret` (you).',
     schema: { enum: ['self', 'cert-manager', 'secret'] },
     defaultValue: 'self',
   },
   {
     name: 'certificate.secretName',
-    description: 'With `cert-manager` and `secret`: the Secret with tls.crt and tls.key.',
+    description: 'The Secret with `tls.crt` and `tls.key`, for the sources `cert-manager` and `secret`.',
     schema: STRING,
     defaultValue: 'etcd-guard-serving',
   },
   {
     name: 'certificate.caBundle',
-    description: 'With `secret`: the CA that signed it, in PEM.',
+    description: 'The CA that signed the serving certificate, in PEM format, for the source `secret`.',
     schema: STRING,
     defaultValue: '',
   },
@@ -219,7 +220,8 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'networkPolicy.enabled',
-    description: 'A NetworkPolicy that admits reviews and Prometheus, and lets etcd-guard connect anywhere.',
+    description:
+      'Creates a NetworkPolicy that admits all traffic to the webhook port, admits `networkPolicy.metricsFrom` to the metrics port, and allows all egress.',
     schema: BOOLEAN,
     defaultValue: true,
   },
@@ -233,42 +235,42 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'extraArgs',
-    description: 'More flags of `etcd-guard serve`, such as `[--log-level=debug]`.',
+    description: 'Additional flags for `etcd-guard serve`, such as `[--log-level=debug]`.',
     schema: { type: 'array', items: STRING },
     defaultValue: [],
   },
   {
     name: 'extraEnv',
     description:
-      'More environment variables, such as `[{name: OTEL_EXPORTER_OTLP_ENDPOINT, value: http://collector:4318}]`.',
+      'Additional environment variables, such as `[{name: OTEL_EXPORTER_OTLP_ENDPOINT, value: http://collector:4318}]`.',
     schema: OBJECTS,
     into: `${CONTAINER}.env`,
     defaultValue: [],
   },
   {
     name: 'extraEnvFrom',
-    description: 'ConfigMaps and Secrets with more of them.',
+    description: 'ConfigMaps and Secrets with additional environment variables.',
     schema: OBJECTS,
     into: `${CONTAINER}.envFrom`,
     defaultValue: [],
   },
   {
     name: 'extraVolumes',
-    description: 'More volumes.',
+    description: 'Additional volumes of the pods.',
     schema: OBJECTS,
     into: `${POD}.volumes`,
     defaultValue: [],
   },
   {
     name: 'extraVolumeMounts',
-    description: "Where etcd-guard's container mounts them.",
+    description: 'Additional volume mounts of the etcd-guard container.',
     schema: OBJECTS,
     into: `${CONTAINER}.volumeMounts`,
     defaultValue: [],
   },
   {
     name: 'extraContainers',
-    description: 'Sidecars. While one is not ready, its replica gets no reviews.',
+    description: 'Sidecar containers. While a sidecar is not ready, its replica receives no admission requests.',
     schema: OBJECTS,
     into: `${POD}.containers`,
     defaultValue: [],
@@ -289,28 +291,31 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'containerSecurityContext',
-    description: "Merged into that of etcd-guard's container.",
+    description: 'Merged into the security context of the etcd-guard container.',
     schema: MAP,
     overrides: `${CONTAINER}.securityContext`,
     defaultValue: {},
   },
   {
     name: 'livenessProbe',
-    description: 'Merged into the liveness probe.',
+    description:
+      'Merged into the liveness probe. An `exec`, `tcpSocket` or `grpc` handler replaces the default `httpGet`.',
     schema: MAP,
     overrides: `${CONTAINER}.livenessProbe`,
     defaultValue: {},
   },
   {
     name: 'readinessProbe',
-    description: 'Merged into the readiness probe.',
+    description:
+      'Merged into the readiness probe. An `exec`, `tcpSocket` or `grpc` handler replaces the default `httpGet`.',
     schema: MAP,
     overrides: `${CONTAINER}.readinessProbe`,
     defaultValue: {},
   },
   {
     name: 'strategy',
-    description: "Merged into the Deployment's strategy, which keeps a replica ready throughout.",
+    description:
+      "Merged into the Deployment's strategy. The default rolling update keeps a replica ready at all times. With `type: Recreate`, etcd-guard is down during each upgrade.",
     schema: MAP,
     overrides: 'Deployment spec.strategy',
     defaultValue: {},
@@ -324,21 +329,22 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'terminationGracePeriodSeconds',
-    description: 'If null: enough for the default `--shutdown-delay` and the reviews in flight.',
+    description:
+      'Termination grace period of the pods. If null, it is long enough for the default `--shutdown-delay` and the requests in flight.',
     schema: { type: ['integer', 'null'], minimum: 1 },
     into: `${POD}.terminationGracePeriodSeconds`,
     defaultValue: null,
   },
   {
     name: 'dnsPolicy',
-    description: "If empty, the cluster's DNS, also with `hostNetwork`.",
+    description: "DNS policy of the pods. If empty, the pods use the cluster's DNS, even with `hostNetwork.enabled`.",
     schema: { enum: ['', 'ClusterFirst', 'ClusterFirstWithHostNet', 'Default', 'None'] },
     into: `${POD}.dnsPolicy`,
     defaultValue: '',
   },
   {
     name: 'dnsConfig',
-    description: 'Name servers, search domains and options.',
+    description: 'DNS configuration of the pods: name servers, search domains and options.',
     schema: MAP,
     into: `${POD}.dnsConfig`,
     defaultValue: {},
@@ -352,7 +358,7 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'hostUsers',
-    description: '`false` gives each pod a user namespace.',
+    description: 'Set to `false` to run each pod in a user namespace.',
     schema: NULLABLE_BOOLEAN,
     into: `${POD}.hostUsers`,
     defaultValue: null,
@@ -373,26 +379,27 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'automountServiceAccountToken',
-    description: 'With `false`, mount the token by `extraVolumes`: etcd-guard needs it.',
+    description:
+      'Whether Kubernetes mounts the service account token. etcd-guard requires the token: if you set `false`, mount it with `extraVolumes` and `extraVolumeMounts`.',
     schema: NULLABLE_BOOLEAN,
     into: `${POD}.automountServiceAccountToken`,
     defaultValue: null,
   },
   {
     name: 'podDisruptionBudget.enabled',
-    description: 'A PodDisruptionBudget that lets drains take one replica at a time.',
+    description: 'Creates a PodDisruptionBudget, so that drains evict one replica of etcd-guard at a time.',
     schema: BOOLEAN,
     defaultValue: true,
   },
   {
     name: 'extraObjects',
-    description: 'More manifests, as objects or strings. They are rendered as templates.',
+    description: 'Additional manifests, as objects or strings. They are rendered as Helm templates.',
     schema: { type: 'array', items: { type: ['object', 'string'] } },
     defaultValue: [],
   },
   {
     name: 'commonLabels',
-    description: 'Labels for all objects, such as the one by which your Prometheus selects monitors.',
+    description: 'Labels for all objects, such as the label by which your Prometheus selects PodMonitors.',
     schema: LABELS,
     defaultValue: {},
   },
@@ -434,14 +441,14 @@ export const COMPONENT_VALUES: readonly Value[] = [
   {
     name: 'autoProtect.secrets',
     description:
-      'Lets etcd-guard read the Secrets of all namespaces, to protect etcds that ask for a certificate or a password.',
+      'Lets etcd-guard read the Secrets of all namespaces, so that auto-protect can protect etcd clusters that require a client certificate or a password.',
     schema: BOOLEAN,
     defaultValue: false,
   },
   {
     name: 'autoProtect.failurePolicy',
     description:
-      'What happens to deletions and evictions in the namespaces that it has labelled while no replica answers in time: `Ignore` lets them through, `FailForEtcd` refuses those of etcd, `Fail` also other evictions and PVC deletions. The same PVCs wait in namespaces that you have labelled.',
+      "What happens while no replica responds in time, in namespaces that auto-protect has labelled. `Ignore` allows deletions and evictions without a check. `FailForEtcd` denies them for etcd's pods and PVCs. `Fail` also denies other evictions and PVC deletions. For PVCs, this value also applies in namespaces that you have labelled yourself.",
     schema: { enum: ['Fail', 'FailForEtcd', 'Ignore'] },
     webhookTemplates: {
       ...setFailurePolicies(['pods.auto', 'claims.auto', 'restarts.auto'], `${IS_FAIL} | ternary "Fail" "Ignore"`),
@@ -452,13 +459,13 @@ export const COMPONENT_VALUES: readonly Value[] = [
   {
     name: 'autoProtect.deletionProtection',
     description:
-      'Gives its EtcdGuards deletion protection: their PVCs and namespaces can be deleted only after it is lifted. Leave it off where automation removes etcds.',
+      'Turns on deletion protection in the EtcdGuards that auto-protect creates. Their PVCs and namespaces can then be deleted only after you turn deletion protection off. Leave this off where automation deletes etcd clusters.',
     schema: BOOLEAN,
     defaultValue: false,
   },
   {
     name: 'exclusiveLocks.resources',
-    description: 'What can be locked besides the usual kinds, such as `[cronjobs.batch]`.',
+    description: 'Additional resources that can be locked, such as `[cronjobs.batch]`.',
     schema: {
       type: 'array',
       items: { ...STRING, pattern: String.raw`^[a-z][-a-z0-9]*(\.[-a-z0-9]+)*$` },
@@ -468,13 +475,13 @@ export const COMPONENT_VALUES: readonly Value[] = [
   // Not webhook.port: installations that set it beside hostNetwork listen on 10443, and their firewalls expect that.
   {
     name: 'hostNetwork.port',
-    description: 'Port of the nodes for reviews, in place of `webhook.port`.',
+    description: 'The host port for the webhook, in place of `webhook.port`.',
     schema: PORT,
     defaultValue: 10_443,
   },
   {
     name: 'hostNetwork.metricsPort',
-    description: 'Port of the nodes for metrics and probes.',
+    description: 'The host port for metrics and probes.',
     schema: PORT,
     defaultValue: 10_080,
   },

@@ -48,7 +48,7 @@ const ROWS: readonly Row[] = [
     panels: [
       {
         title: 'Leader confirmed',
-        description: '1: a quorum of voters names one leader. 0: deletions are refused.',
+        description: '1: a quorum of voters agrees on a leader. 0: deletions are denied.',
         kind: 'stat',
         unit: 'none',
         width: 6,
@@ -57,7 +57,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Disruptions allowed',
-        description: 'Healthy voters beyond the quorum: how many members may go now.',
+        description: 'Healthy voters beyond the quorum: how many members can be deleted now.',
         kind: 'stat',
         unit: 'none',
         width: 6,
@@ -66,7 +66,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Alarms',
-        description: '1: etcd has this alarm, and refuses writes until it is disarmed.',
+        description: '1: etcd has this alarm, and rejects writes until it is disarmed.',
         kind: 'timeseries',
         unit: 'none',
         width: 6,
@@ -79,7 +79,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Voters by health',
-        description: 'Unknown does not answer; unhealthy answers, but lags or names no leader.',
+        description: 'An unknown voter is unreachable. An unhealthy voter responds, but lags or reports no leader.',
         kind: 'timeseries',
         unit: 'none',
         width: 6,
@@ -92,7 +92,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Leader changes',
-        description: 'Each interval; changes between two looks count as one.',
+        description: 'Leader changes in each interval. Several changes between two checks count as one.',
         kind: 'timeseries',
         unit: 'none',
         width: 8,
@@ -105,7 +105,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Reservations',
-        description: 'Pods that were allowed to go and have not been seen to go.',
+        description: 'Pods whose deletion was allowed, and that etcd-guard has not yet seen terminating.',
         kind: 'timeseries',
         unit: 'none',
         width: 8,
@@ -113,7 +113,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Pods: protected, and like etcd without an EtcdGuard',
-        description: 'Unguarded are those labelled as etcd that no EtcdGuard selects.',
+        description: 'Unguarded pods look like etcd, but no EtcdGuard selects them.',
         kind: 'timeseries',
         unit: 'none',
         width: 8,
@@ -162,7 +162,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Hand-offs of leadership',
-        description: 'Refused: the leader could not be spared as a follower either.',
+        description: 'The outcome refused means that the cluster could not spare the leader even as a follower.',
         kind: 'timeseries',
         unit: 'none',
         width: 8,
@@ -175,7 +175,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Break-glass',
-        description: 'Pods that were allowed without a check.',
+        description: 'Deletions that were allowed without a check.',
         kind: 'timeseries',
         unit: 'none',
         width: 8,
@@ -188,7 +188,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Errors, and what was no review',
-        description: 'InternalError refuses requests because etcd-guard failed itself.',
+        description: 'InternalError means that a request was denied because of an error in etcd-guard.',
         kind: 'timeseries',
         unit: 'none',
         width: 8,
@@ -206,7 +206,7 @@ const ROWS: readonly Row[] = [
     panels: [
       {
         title: 'Reviews: time to the answer',
-        description: "The API server waits as long as the webhook's timeout says, 10 s as shipped.",
+        description: "The API server waits until the webhook's timeout, 10 s by default.",
         kind: 'timeseries',
         unit: 's',
         width: 12,
@@ -214,7 +214,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Reviews in flight',
-        description: 'Being judged at the moment of the scrape.',
+        description: 'Reviews in progress at the moment of the scrape.',
         kind: 'timeseries',
         unit: 'none',
         width: 12,
@@ -235,7 +235,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'etcd: time of a request',
-        description: 'All outcomes, so that requests without an answer show too.',
+        description: 'Requests with any outcome, including those without a response.',
         kind: 'timeseries',
         unit: 's',
         width: 12,
@@ -248,7 +248,7 @@ const ROWS: readonly Row[] = [
     panels: [
       {
         title: 'Replicas ready',
-        description: 'Replicas that take reviews.',
+        description: 'Replicas that are ready to serve admission requests.',
         kind: 'stat',
         unit: 'none',
         width: 4,
@@ -257,7 +257,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Replicas that keep the status',
-        description: '1; 0 means that nobody looks at the clusters.',
+        description: 'Should be 1. With 0, no replica monitors the etcd clusters.',
         kind: 'stat',
         unit: 'none',
         width: 4,
@@ -280,7 +280,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Versions',
-        description: 'Of etcd-guard and Node, and how many replicas have them.',
+        description: 'The versions of etcd-guard and Node.js, and how many replicas run them.',
         kind: 'table',
         unit: 'none',
         width: 8,
@@ -288,7 +288,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Memory',
-        description: 'Resident, of each replica.',
+        description: 'The resident memory of each replica.',
         kind: 'timeseries',
         unit: 'bytes',
         width: 8,
@@ -296,7 +296,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Event loop: 99 % of timers are late by at most',
-        description: 'What every review waits besides the network.',
+        description: 'The event loop delay, which adds to the duration of every review.',
         kind: 'timeseries',
         unit: 's',
         width: 8,

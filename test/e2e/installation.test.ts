@@ -200,7 +200,7 @@ describe('an installation', () => {
       const values = `--set=podAnnotations.changed=${name}`;
       const faults = await findFaults(async () => {
         const notes = await runHelm('upgrade', 'etcd-guard', join(ROOT, CHART), ...how, values);
-        expect(notes).toContain('protects each etcd that has an EtcdGuard');
+        expect(notes).toContain('that has an EtcdGuard');
         await cluster.waitForRollout();
       });
       expect(faults).toEqual([]);
@@ -383,7 +383,7 @@ describe('an installation', () => {
       async () => {
         await cluster.api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/protect-');
         const notes = await runHelm('install', 'etcd-guard', join(ROOT, CHART), '--create-namespace');
-        expect(notes).toContain('protects no etcd yet');
+        expect(notes).toContain('protects no etcd');
         await cluster.waitForRollout();
         const { stdout } = await execa(process.execPath, [
           inject('program'),

@@ -116,7 +116,7 @@ data:
           "id": 2,
           "type": "stat",
           "title": "Leader confirmed",
-          "description": "1: a quorum of voters names one leader. 0: deletions are refused.",
+          "description": "1: a quorum of voters agrees on a leader. 0: deletions are denied.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -177,7 +177,7 @@ data:
           "id": 3,
           "type": "stat",
           "title": "Disruptions allowed",
-          "description": "Healthy voters beyond the quorum: how many members may go now.",
+          "description": "Healthy voters beyond the quorum: how many members can be deleted now.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -238,7 +238,7 @@ data:
           "id": 4,
           "type": "timeseries",
           "title": "Alarms",
-          "description": "1: etcd has this alarm, and refuses writes until it is disarmed.",
+          "description": "1: etcd has this alarm, and rejects writes until it is disarmed.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -284,7 +284,7 @@ data:
           "id": 5,
           "type": "timeseries",
           "title": "Voters by health",
-          "description": "Unknown does not answer; unhealthy answers, but lags or names no leader.",
+          "description": "An unknown voter is unreachable. An unhealthy voter responds, but lags or reports no leader.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -330,7 +330,7 @@ data:
           "id": 6,
           "type": "timeseries",
           "title": "Leader changes",
-          "description": "Each interval; changes between two looks count as one.",
+          "description": "Leader changes in each interval. Several changes between two checks count as one.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -376,7 +376,7 @@ data:
           "id": 7,
           "type": "timeseries",
           "title": "Reservations",
-          "description": "Pods that were allowed to go and have not been seen to go.",
+          "description": "Pods whose deletion was allowed, and that etcd-guard has not yet seen terminating.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -422,7 +422,7 @@ data:
           "id": 8,
           "type": "timeseries",
           "title": "Pods: protected, and like etcd without an EtcdGuard",
-          "description": "Unguarded are those labelled as etcd that no EtcdGuard selects.",
+          "description": "Unguarded pods look like etcd, but no EtcdGuard selects them.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -583,7 +583,7 @@ data:
           "id": 12,
           "type": "timeseries",
           "title": "Hand-offs of leadership",
-          "description": "Refused: the leader could not be spared as a follower either.",
+          "description": "The outcome refused means that the cluster could not spare the leader even as a follower.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -629,7 +629,7 @@ data:
           "id": 13,
           "type": "timeseries",
           "title": "Break-glass",
-          "description": "Pods that were allowed without a check.",
+          "description": "Deletions that were allowed without a check.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -675,7 +675,7 @@ data:
           "id": 14,
           "type": "timeseries",
           "title": "Errors, and what was no review",
-          "description": "InternalError refuses requests because etcd-guard failed itself.",
+          "description": "InternalError means that a request was denied because of an error in etcd-guard.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -734,7 +734,7 @@ data:
           "id": 16,
           "type": "timeseries",
           "title": "Reviews: time to the answer",
-          "description": "The API server waits as long as the webhook's timeout says, 10 s as shipped.",
+          "description": "The API server waits until the webhook's timeout, 10 s by default.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -800,7 +800,7 @@ data:
           "id": 17,
           "type": "timeseries",
           "title": "Reviews in flight",
-          "description": "Being judged at the moment of the scrape.",
+          "description": "Reviews in progress at the moment of the scrape.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -892,7 +892,7 @@ data:
           "id": 19,
           "type": "timeseries",
           "title": "etcd: time of a request",
-          "description": "All outcomes, so that requests without an answer show too.",
+          "description": "Requests with any outcome, including those without a response.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -971,7 +971,7 @@ data:
           "id": 21,
           "type": "stat",
           "title": "Replicas ready",
-          "description": "Replicas that take reviews.",
+          "description": "Replicas that are ready to serve admission requests.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1032,7 +1032,7 @@ data:
           "id": 22,
           "type": "stat",
           "title": "Replicas that keep the status",
-          "description": "1; 0 means that nobody looks at the clusters.",
+          "description": "Should be 1. With 0, no replica monitors the etcd clusters.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1154,7 +1154,7 @@ data:
           "id": 24,
           "type": "table",
           "title": "Versions",
-          "description": "Of etcd-guard and Node, and how many replicas have them.",
+          "description": "The versions of etcd-guard and Node.js, and how many replicas run them.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1193,7 +1193,7 @@ data:
           "id": 25,
           "type": "timeseries",
           "title": "Memory",
-          "description": "Resident, of each replica.",
+          "description": "The resident memory of each replica.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -1239,7 +1239,7 @@ data:
           "id": 26,
           "type": "timeseries",
           "title": "Event loop: 99 % of timers are late by at most",
-          "description": "What every review waits besides the network.",
+          "description": "The event loop delay, which adds to the duration of every review.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"

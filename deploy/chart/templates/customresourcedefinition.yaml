@@ -44,11 +44,11 @@ spec:
           jsonPath: .metadata.creationTimestamp
           type: date
         - name: Reason
-          description: The most severe problem; empty when all is well.
+          description: The most severe problem. Empty if there is no problem.
           jsonPath: .status.reason
           type: string
         - name: Last Check
-          description: Time since the last check. Over ten minutes means etcd-guard is down.
+          description: Time since the last check. More than ten minutes means that etcd-guard is down.
           jsonPath: .status.lastCheckTime
           type: date
         - name: Deletion Protection
@@ -58,7 +58,7 @@ spec:
           type: boolean
       schema:
         openAPIV3Schema:
-          description: EtcdGuard keeps the pods of one etcd cluster from being deleted or evicted where that would cost the leader or the quorum. Set spec.suspend first to take a whole cluster down.
+          description: EtcdGuard protects the pods of one etcd cluster. It denies deletions and evictions that would remove the leader or break the quorum. To shut down the whole cluster, set spec.suspend first.
           properties:
             apiVersion:
               description: etcd-guard.io/v1alpha1
@@ -69,10 +69,10 @@ spec:
             metadata:
               type: object
             spec:
-              description: Which pods are guarded, how their etcd is reached, and what is refused.
+              description: Which pods are protected, how etcd-guard connects to their etcd members, and which requests are denied.
               properties:
                 inject:
-                  description: 'What is injected into new pods, if they are selected, have the label etcd-guard.io/inject: enabled, and the component injection is installed. Existing pods are not changed.'
+                  description: 'What etcd-guard injects into new pods. It applies to selected pods that have the label etcd-guard.io/inject: enabled, and requires the component injection. Existing pods are not changed.'
                   properties:
                     files:
                       default: []
@@ -80,16 +80,16 @@ spec:
                       items:
                         properties:
                           configMap:
-                            description: A ConfigMap in this namespace. Pods start without it too, and are given its files once it exists.
+                            description: A ConfigMap in this namespace. Pods start even if the ConfigMap does not exist, and get its files once it does.
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
                           inInitContainers:
                             default: false
-                            description: Whether it is also mounted into init containers.
+                            description: Whether the ConfigMap is also mounted into init containers.
                             type: boolean
                           mountPath:
-                            description: "The directory that has the ConfigMap's files: absolute, without colons, and without a trailing slash. A container that has something else there keeps it."
+                            description: The directory where the ConfigMap's files are mounted. The path must be absolute, without colons and without a trailing slash. A container that already has a mount there keeps its own mount.
                             maxLength: 512
                             pattern: ^(/([^/:.][^/:]*|\.[^/:.][^/:]*|\.\.[^/:]+))+$
                             type: string
@@ -104,10 +104,10 @@ spec:
                       x-kubernetes-list-type: map
                     readinessGate:
                       default: false
-                      description: 'Whether pods are ready only once their member is a healthy voter that has caught up, so that a rolling update waits for that: the readiness gate etcd-guard.io/InSync. Needs podManagementPolicy Parallel, and peers that find each other before they are ready. While etcd-guard is down, no new pod becomes ready.'
+                      description: Adds the readiness gate etcd-guard.io/InSync. A pod is then Ready only when its member is a healthy voter that has caught up with the leader, so a rolling update waits for each member. Requires podManagementPolicy Parallel, and peers that can find each other before they are Ready. While etcd-guard is down, no new pod becomes Ready.
                       type: boolean
                     terminationGracePeriodSeconds:
-                      description: The minimum grace period of new pods, so that etcd can hand over leadership before it exits. A longer period is kept. If unset, the period is not changed.
+                      description: The minimum grace period of new pods, so that etcd can transfer leadership before it exits. A longer period is kept. If unset, the period is not changed.
                       format: int64
                       maximum: 86400
                       minimum: 1
@@ -115,14 +115,14 @@ spec:
                   type: object
                 members:
                   default: {}
-                  description: How the client API of the members is reached.
+                  description: How etcd-guard connects to the members' client API.
                   properties:
                     addresses:
                       additionalProperties:
                         maxLength: 262
                         pattern: ^(\[[0-9a-fA-F:.]+\]|[^\s:/\[\]]+)(:[1-9][0-9]{0,4})?$
                         type: string
-                      description: "Addresses for members that can't be reached at their pod's IP. Maps a pod name (with runOn: Nodes, also a node name) to host or host:port, IPv6 in brackets. Pods that are not named here keep their IP."
+                      description: "Addresses for members that can't be reached at their pod's IP. Maps a pod name (with runOn: Nodes, also a node name) to host or host:port. Write IPv6 addresses in brackets. Pods that are not listed are reached at their IP."
                       maxProperties: 1000
                       type: object
                       {{- if not (include "etcd-guard.legacy" .) }}
@@ -131,7 +131,7 @@ spec:
                           rule: self.all(pod, size(pod) <= 253 && pod.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'))
                       {{- end }}
                     auth:
-                      description: Log in to etcd. If unset, etcd-guard does not log in, which is enough where etcd's authentication is off or the client certificate names the user.
+                      description: The user and password with which etcd-guard authenticates to etcd. Leave it unset if etcd's authentication is off, or if the client certificate names the user.
                       properties:
                         password:
                           description: The user's password, in a Secret in this namespace.
@@ -142,7 +142,7 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               type: string
                             key:
-                              description: The key of its data.
+                              description: The key in the Secret's data.
                               maxLength: 253
                               pattern: ^[-._a-zA-Z0-9]+$
                               type: string
@@ -151,12 +151,12 @@ spec:
                             - key
                           type: object
                         secretName:
-                          description: A Secret in this namespace with the keys username and password. It is read again when it changes. Not together with username, user and password.
+                          description: A Secret in this namespace with the keys username and password. The Secret is read again when it changes. Can't be combined with username, user or password.
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           type: string
                         user:
-                          description: The name of the user, where no Secret has it. Without username and user it is root.
+                          description: The name of the user, if no Secret contains it. If neither username nor user is set, the user is root.
                           maxLength: 512
                           minLength: 1
                           pattern: ^\S(.*\S)?$
@@ -170,7 +170,7 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               type: string
                             key:
-                              description: The key of its data.
+                              description: The key in the Secret's data.
                               maxLength: 253
                               pattern: ^[-._a-zA-Z0-9]+$
                               type: string
@@ -189,19 +189,19 @@ spec:
                           rule: '!has(self.username) || !has(self.user)'
                       {{- end }}
                     port:
-                      description: "The port of etcd's client API in the pods. If unset, it is detected in each pod: the port of etcd's --listen-client-urls, else the container port named client, else 2379. That is why the field has no default."
+                      description: "The port of etcd's client API in the pods. The field has no fixed default. If it is unset, etcd-guard detects the port in each pod: the port of --listen-client-urls, otherwise the container port named client, otherwise 2379."
                       format: int32
                       maximum: 65535
                       minimum: 1
                       type: integer
                     runOn:
-                      description: 'Nodes: the pods are stand-ins for members that run outside of them on the same nodes, as in a control plane, and stop when the node does. Container state then says nothing about the members, and a member without a running pod is not healthy. Defaults to Pods.'
+                      description: Where the members run. With Pods, the default, they run in the selected pods. With Nodes, the pods are stand-ins for members that run directly on the same nodes, as in a control plane, and that stop when their node stops. Container state then says nothing about the members, and a member without a running stand-in is not healthy.
                       enum:
                         - Pods
                         - Nodes
                       type: string
                     tls:
-                      description: Connect to the members with TLS; if unset, plain HTTP is used. Certificates and key come from one Secret with the usual keys (secretName), or from ca, cert and keySecret. Each object is read again when it changes.
+                      description: Connect to the members with TLS. If unset, plain HTTP is used. The certificates and the key come either from one Secret with the usual keys (secretName), or from ca, cert and keySecret. Each Secret or ConfigMap is read again when it changes.
                       properties:
                         ca:
                           description: The CAs that sign the members' certificates, in PEM. If unset, the system's CAs are used.
@@ -215,7 +215,7 @@ spec:
                                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                                   type: string
                                 key:
-                                  description: The key of its data.
+                                  description: The key in the ConfigMap's data.
                                   maxLength: 253
                                   pattern: ^[-._a-zA-Z0-9]+$
                                   type: string
@@ -232,7 +232,7 @@ spec:
                                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                                   type: string
                                 key:
-                                  description: The key of its data.
+                                  description: The key in the Secret's data.
                                   maxLength: 253
                                   pattern: ^[-._a-zA-Z0-9]+$
                                   type: string
@@ -247,7 +247,7 @@ spec:
                               rule: has(self.secret) != has(self.configMap)
                           {{- end }}
                         cert:
-                          description: The client certificate, in PEM, where etcd asks for one. Its key is named by keySecret.
+                          description: The client certificate in PEM format, if etcd requires one. keySecret names its private key.
                           properties:
                             configMap:
                               description: A key of a ConfigMap in this namespace.
@@ -258,7 +258,7 @@ spec:
                                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                                   type: string
                                 key:
-                                  description: The key of its data.
+                                  description: The key in the ConfigMap's data.
                                   maxLength: 253
                                   pattern: ^[-._a-zA-Z0-9]+$
                                   type: string
@@ -275,7 +275,7 @@ spec:
                                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                                   type: string
                                 key:
-                                  description: The key of its data.
+                                  description: The key in the Secret's data.
                                   maxLength: 253
                                   pattern: ^[-._a-zA-Z0-9]+$
                                   type: string
@@ -290,10 +290,10 @@ spec:
                               rule: has(self.secret) != has(self.configMap)
                           {{- end }}
                         fromNode:
-                          description: Take the CA and the client certificate from the files of the node on which etcd-guard runs (serve --control-plane-cert). Only for EtcdGuards in the namespace etcd-control-plane.
+                          description: Read the CA and the client certificate from files on the node where etcd-guard runs (serve --control-plane-cert). Allowed only for EtcdGuards in the namespace etcd-control-plane.
                           type: boolean
                         insecureSkipVerify:
-                          description: "Accept any server certificate: for etcd's --auto-tls, where certificates are self-signed. Any server that answers at a member's address is then trusted."
+                          description: Accept any server certificate. Use this with etcd's --auto-tls, where the certificates are self-signed. etcd-guard then trusts any server that responds at a member's address.
                           type: boolean
                         keySecret:
                           description: The client certificate's private key in PEM, in a Secret in this namespace.
@@ -304,7 +304,7 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               type: string
                             key:
-                              description: The key of its data.
+                              description: The key in the Secret's data.
                               maxLength: 253
                               pattern: ^[-._a-zA-Z0-9]+$
                               type: string
@@ -313,12 +313,12 @@ spec:
                             - key
                           type: object
                         secretName:
-                          description: A Secret in this namespace with the keys ca.crt and, where etcd asks for a client certificate, tls.crt and tls.key. Not together with ca, cert and keySecret.
+                          description: A Secret in this namespace with the key ca.crt and, if etcd requires a client certificate, the keys tls.crt and tls.key. Can't be combined with ca, cert or keySecret.
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           type: string
                         serverName:
-                          description: The name that the members' certificates are checked against; {pod} stands for the name of the pod, as in {pod}.etcd.default.svc. If unset, a certificate may have the pod's name in DNS (HOSTNAME.SUBDOMAIN.NAMESPACE.svc, shorter or with the cluster's domain) or the address at which the pod is reached.
+                          description: The name that the members' certificates must contain. {pod} stands for the pod's name, as in {pod}.etcd.default.svc. If unset, a certificate must contain either the address at which the pod is reached, or the pod's DNS name (HOSTNAME.SUBDOMAIN.NAMESPACE.svc, a shorter form, or that name with the cluster domain).
                           maxLength: 253
                           pattern: ^([-.a-zA-Z0-9]|\{pod\})+$
                           type: string
@@ -335,7 +335,7 @@ spec:
                           rule: '!has(self.insecureSkipVerify) || !self.insecureSkipVerify || !(has(self.secretName) || has(self.ca))'
                       {{- end }}
                     voters:
-                      description: How many voters etcd should have. While it has fewer, a healthy voter may be deleted only if a quorum of this number is left. Defaults to the number that etcd once had, up to the replicas of the pods' StatefulSet.
+                      description: How many voters the cluster should have. While it has fewer, a healthy voter can be deleted only if a quorum of this number remains. Defaults to the number of voters that the cluster had earlier, capped at the replicas of the pods' StatefulSet.
                       format: int32
                       maximum: 1000
                       minimum: 1
@@ -343,13 +343,13 @@ spec:
                   type: object
                 policy:
                   default: {}
-                  description: What is refused, and to whom. Every field has a default.
+                  description: Which requests are denied, and for which callers. Every field has a default.
                   properties:
                     deletionProtection:
-                      description: Keeps the PVCs in status.volumes even if etcd is stopped or deleted, or this EtcdGuard is suspended. While it has such PVCs, neither this EtcdGuard nor its namespace can be deleted (from Kubernetes 1.30 on). Set it to false to delete the data. Off if it is not set.
+                      description: Denies the deletion of the PVCs in status.volumes, even if etcd is stopped or deleted, or this EtcdGuard is suspended. From Kubernetes 1.30 on, neither this EtcdGuard nor its namespace can be deleted while it has such PVCs. Set it to false before you delete the data. If unset, deletion protection is off.
                       type: boolean
                     exempt:
-                      description: 'Callers that may delete and evict every pod, unchecked and with a warning, such as an operator that looks after the quorum itself: user names, and group:NAME. Their deletions count when others are judged.'
+                      description: Callers that can delete and evict every pod, without a check and with a warning, such as an operator that protects the quorum itself. An entry is a user name or group:NAME. Their deletions are taken into account when other deletions are checked.
                       items:
                         maxLength: 512
                         minLength: 1
@@ -369,7 +369,7 @@ spec:
                       default:
                         - Evictions
                         - Controllers
-                      description: 'Callers for whom leadership is moved first, instead of refusing to delete the leader: Evictions (every eviction, as kubectl drain and autoscalers make them), Controllers (Kubernetes controllers that delete a pod to replace it, so that rollouts proceed and pods leave tainted nodes), user names, and group:NAME. An empty list means nobody. Other spellings of the two keywords are refused, since they would be read as user names.'
+                      description: Callers for whom etcd-guard transfers leadership, instead of denying the deletion of the leader. An entry is a user name, group:NAME, or one of two keywords. Evictions means every eviction, such as those of kubectl drain and autoscalers. Controllers means the Kubernetes controllers that delete a pod to replace it, so that rollouts proceed and pods leave tainted nodes. An empty list means nobody. Other spellings of the keywords are rejected, because they would be read as user names.
                       items:
                         maxLength: 512
                         minLength: 1
@@ -387,34 +387,34 @@ spec:
                       x-kubernetes-list-type: atomic
                     leader:
                       default: Deny
-                      description: What happens when a caller that is not named in handOff deletes the leader. Deny refuses; HandOff moves leadership to a healthy follower first, for everybody.
+                      description: What happens when a caller that is not listed in handOff deletes the leader. Deny denies the request. HandOff first transfers leadership to a healthy follower, for every caller.
                       enum:
                         - Deny
                         - HandOff
                       type: string
                     maxRaftLag:
                       default: 1000
-                      description: A follower this many raft entries behind no longer counts as healthy.
+                      description: A follower that is this many raft entries behind no longer counts as healthy.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 1
                       type: integer
                     quorum:
                       default: Enforce
-                      description: What happens when too few healthy voters would be left. Enforce refuses; Warn allows with a warning, even for the only member of an etcd, and the cluster stops serving.
+                      description: What happens when a deletion would leave too few healthy voters for a quorum. Enforce denies the deletion. Warn allows it with a warning, even for the only member, and the cluster then stops serving.
                       enum:
                         - Enforce
                         - Warn
                       type: string
                     shutdown:
-                      description: What happens when a StatefulSet of this etcd is deleted, scaled to 0, or updated with the strategy Recreate. Deny, the default, refuses changes that would break the quorum; Allow allows the change and the deletion of all its pods, unchecked and with a warning. With Allow, the operator of the custom resource that owns a pod or a PVC is also warned instead of refused.
+                      description: What happens when a StatefulSet of this cluster is deleted, scaled to 0, or updated with the strategy Recreate. Deny, the default, denies changes that would break the quorum. Allow allows the change and the deletion of all of the StatefulSet's pods, without a check and with a warning. With Allow, the operator of the custom resource that owns a pod or a PVC also gets a warning instead of a denial.
                       enum:
                         - Deny
                         - Allow
                       type: string
                     unknown:
                       default: Deny
-                      description: "What happens when etcd can't be judged: it does not answer, or not in time, or its members disagree. Deny refuses; Allow allows with a warning, even for the leader. AllowUntilSeen acts like Allow until etcd-guard has first seen a quorum of this etcd, and refuses from then on."
+                      description: What happens when etcd-guard can't determine the state of etcd, because etcd does not respond in time or its members disagree. Deny denies the deletion. Allow allows it with a warning, even for the leader. AllowUntilSeen acts like Allow until etcd-guard first sees a quorum of this cluster, and like Deny from then on.
                       enum:
                         - Deny
                         - Allow
@@ -422,7 +422,7 @@ spec:
                       type: string
                   type: object
                 selector:
-                  description: "Selects the pods of one etcd cluster in this namespace. It must not be empty, and no pod may be selected by two EtcdGuards: such a pod can't be deleted at all."
+                  description: 'Selects the pods of one etcd cluster in this namespace. The selector must not be empty. A pod must not be selected by two EtcdGuards: every deletion of such a pod is denied.'
                   minProperties: 1
                   properties:
                     matchExpressions:
@@ -444,7 +444,7 @@ spec:
                               - DoesNotExist
                             type: string
                           values:
-                            description: For In and NotIn at least one; none for Exists and DoesNotExist.
+                            description: At least one value for In and NotIn. No values for Exists and DoesNotExist.
                             items:
                               maxLength: 63
                               pattern: ^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$
@@ -477,24 +477,24 @@ spec:
                   type: object
                   x-kubernetes-map-type: atomic
                 suspend:
-                  description: 'true: this etcd is being shut down on purpose, and each of its pods may be deleted, with a warning. Set it to false before etcd is started again.'
+                  description: Set to true to shut down this etcd cluster on purpose. Every pod can then be deleted, with a warning. Set it to false before you start etcd again.
                   type: boolean
               required:
                 - selector
               type: object
             status:
-              description: The cluster as etcd-guard last saw it. Decisions query etcd directly, and don't rely on it, except for disruptedPods.
+              description: The cluster as etcd-guard last saw it. To decide on a deletion, etcd-guard queries etcd directly and does not rely on this status, except for disruptedPods.
               properties:
                 conditions:
-                  description: "Reachable: enough members answer to judge the cluster. Healthy: there is a leader and all voters are healthy. Accepted: the spec is valid, no other EtcdGuard selects its pods, and the webhook is asked about them. Resilient: there are enough voters to lose one, no learner is behind, and neither a quorum on one node nor data that goes with its pod is known. InForce, only with policy.unknown AllowUntilSeen: a quorum has been seen, so what can't be judged is refused. Injects, present only when False: spec.inject has no effect, as the component injection is not installed. DataKept, present only when False: some members lose their data with their pods, as their PVCs are being deleted, or the owner of their PVCs is. DeletionProtected, only with policy.deletionProtection: there are PVCs that it keeps. The rest are also present only when False. Writable: etcd has an alarm. Progressing: etcd-guard holds up a rollout. ServiceFound: the headless Service of the pods does not exist."
+                  description: "Reachable: enough members respond to determine the cluster's state. Healthy: there is a leader, and all voters are healthy. Accepted: the spec is valid, no other EtcdGuard selects the pods, and the API server calls the webhook for them. Resilient: the cluster can lose a voter, no learner is behind, the quorum is not known to depend on a single node, and no data is known to be deleted with its pod. Two conditions depend on the policy. InForce (with policy.unknown AllowUntilSeen): a quorum has been seen, so deletions that can't be checked are denied. DeletionProtected (with policy.deletionProtection): at least one PVC is protected. The others are present only when False. Injects: spec.inject has no effect, because the component injection is not installed. DataKept: some members will lose their data with their pods, because their PVCs, or the owner of their PVCs, are being deleted. Writable: etcd has an alarm. Progressing: etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service does not exist."
                   items:
                     properties:
                       lastTransitionTime:
-                        description: When status last changed.
+                        description: When the status of the condition last changed.
                         format: date-time
                         type: string
                       message:
-                        description: The cause in a sentence, for people.
+                        description: The cause, as a human-readable sentence.
                         maxLength: 32768
                         type: string
                       observedGeneration:
@@ -503,20 +503,20 @@ spec:
                         minimum: 0
                         type: integer
                       reason:
-                        description: The cause in one word, for programs.
+                        description: The cause, as a machine-readable word. etcd-guard explain REASON describes it.
                         maxLength: 1024
                         minLength: 1
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                         type: string
                       status:
-                        description: Unknown if it can't be determined.
+                        description: True, False, or Unknown if the condition can't be determined.
                         enum:
                           - 'True'
                           - 'False'
                           - Unknown
                         type: string
                       type:
-                        description: Reachable, Healthy, Accepted, Resilient, InForce, Injects, DataKept, Writable, Progressing or ServiceFound.
+                        description: Reachable, Healthy, Accepted, Resilient, InForce, DeletionProtected, Injects, DataKept, Writable, Progressing or ServiceFound.
                         maxLength: 316
                         minLength: 1
                         type: string
@@ -538,19 +538,19 @@ spec:
                         description: The user whose request was allowed.
                         type: string
                       claim:
-                        description: Set if the allowed deletion is of this PVC, which holds the pod's data, and not of the pod. The key is then the PVC's uid.
+                        description: The PVC that holds the pod's data. Set if the allowed request deletes this PVC instead of the pod. The key of the entry is then the PVC's uid.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         type: string
                       handOffTo:
-                        description: The member that leadership is moved to first, as a hexadecimal id. It is protected like the leader while this entry exists.
+                        description: The hexadecimal id of the member to which leadership is transferred first. That member is protected like the leader while this entry exists.
                         pattern: ^[1-9a-f][0-9a-f]{0,15}$
                         type: string
                       pod:
                         description: The pod's name.
                         type: string
                       reason:
-                        description: Why it was allowed, such as Spared. The same request, repeated to any replica, is allowed again for the same reason.
+                        description: Why the deletion was allowed, such as Spared. If the same request is repeated, any replica allows it again for the same reason.
                         maxLength: 64
                         pattern: ^[A-Z][A-Za-z]*$
                         type: string
@@ -564,7 +564,7 @@ spec:
                       - by
                       - reason
                     type: object
-                  description: Pods whose deletion was allowed and that may not be gone yet, by pod uid. Each counts as not healthy until it is seen terminating or gone, or for 120 s. Written by etcd-guard before it allows a deletion; removing an entry by hand lets another member be deleted too early.
+                  description: 'Reservations, by pod uid: pods whose deletion was allowed, and that may still exist. Each pod counts as not healthy until etcd-guard sees it terminating or gone, or for 120 s. etcd-guard writes the entry before it allows the deletion. If you remove an entry by hand, another member can be deleted too early.'
                   type: object
                 disruptionsAllowed:
                   description: How many voters could be lost now without losing the quorum.
@@ -572,7 +572,7 @@ spec:
                   minimum: 0
                   type: integer
                 expectedVoters:
-                  description: "How many voters there should be, if more than there are: spec.members.voters, or the number that etcd once had, up to the replicas of the pods' StatefulSet."
+                  description: How many voters the cluster should have. Present only if it has fewer. The number is spec.members.voters, or else the number of voters that the cluster had earlier, capped at the replicas of the pods' StatefulSet.
                   format: int32
                   minimum: 0
                   type: integer
@@ -581,16 +581,16 @@ spec:
                   pattern: ^[0-9]+/[0-9]+$
                   type: string
                 healthyVoters:
-                  description: Voters that answer, agree on the leader, don't lag, and are neither terminating nor about to be deleted.
+                  description: The number of voters that respond, agree on the leader, don't lag, and are neither terminating nor about to be deleted.
                   format: int32
                   minimum: 0
                   type: integer
                 lastCheckTime:
-                  description: 'When etcd-guard last checked the cluster. While it runs, this is at most two minutes old, or more with many EtcdGuards: five minutes with a thousand. If it is older than ten minutes, etcd-guard is down, and the rest of the status is just as old.'
+                  description: When etcd-guard last checked the cluster. While etcd-guard runs, this time is at most two minutes old, or up to five minutes with a thousand EtcdGuards. If it is older than ten minutes, etcd-guard is down, and the rest of the status is just as old.
                   format: date-time
                   type: string
                 leader:
-                  description: The pod whose member leads, as a quorum confirms it; absent if none does.
+                  description: The pod of the leader, as confirmed by a quorum. Absent if no leader is confirmed.
                   type: string
                 members:
                   description: The members of the cluster and the selected pods, as far as they are known.
@@ -600,7 +600,7 @@ spec:
                         description: The member's name in etcd; absent for a pod that is not a known member, and for a member that has never started.
                         type: string
                       health:
-                        description: Healthy counts towards the quorum. Unhealthy answers, but lags, disagrees, is corrupt or about to be deleted. Unknown does not answer.
+                        description: A Healthy member counts towards the quorum. An Unhealthy member responds, but lags, disagrees with the others, is corrupt, or is about to be deleted. An Unknown member does not respond.
                         enum:
                           - Healthy
                           - Unhealthy
@@ -611,7 +611,7 @@ spec:
                         pattern: ^[1-9a-f][0-9a-f]{0,15}$
                         type: string
                       lag:
-                        description: Entries behind the furthest voter; absent if it is not known.
+                        description: How many raft entries the member is behind the most advanced voter. Absent if unknown.
                         format: int64
                         minimum: 0
                         type: integer
@@ -619,7 +619,7 @@ spec:
                         description: The member's pod; absent if none is known.
                         type: string
                       role:
-                        description: Learners have no vote.
+                        description: The member's role. Learners have no vote.
                         enum:
                           - Leader
                           - Follower
@@ -636,16 +636,16 @@ spec:
                   minimum: 0
                   type: integer
                 quorum:
-                  description: How many healthy voters the cluster needs, more than half of all voters.
+                  description: How many healthy voters the cluster needs. That is more than half of all voters.
                   format: int32
                   minimum: 0
                   type: integer
                 quorumSeenTime:
-                  description: 'When etcd-guard first saw a quorum of this etcd. It is never cleared: with policy.unknown AllowUntilSeen the EtcdGuard is in force from then on.'
+                  description: When etcd-guard first saw a quorum of this cluster. The field is never cleared. With policy.unknown AllowUntilSeen, the EtcdGuard is enforcing from this time on.
                   format: date-time
                   type: string
                 reason:
-                  description: 'The reason of the most severe condition that is not True, or absent: first DataKept, then Accepted, InForce, Writable, Progressing, Reachable, Healthy without a leader, ServiceFound, Healthy, Resilient and Injects. Until a quorum has been seen, Injects comes right after InForce: the EtcdGuard may exist only to inject.'
+                  description: The reason of the most severe condition that is not True. Absent if there is none. The order of severity is DataKept, Accepted, InForce, Writable, Progressing, Reachable, Healthy (without a leader), ServiceFound, Healthy, Resilient, Injects. Until a quorum has been seen, Injects comes right after InForce, because the EtcdGuard may exist only for injection.
                   maxLength: 1024
                   minLength: 1
                   pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
@@ -659,27 +659,27 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         type: string
                       clusterId:
-                        description: The cluster id that it answered with, hexadecimal.
+                        description: The cluster id that the pod reported, in hexadecimal.
                         maxLength: 16
                         type: string
                       deletedOwners:
-                        description: The uids of the PVC's owners that are custom resources, and were deleted.
+                        description: The uids of deleted custom resources that own the PVC.
                         items:
                           type: string
                         type: array
                       member:
-                        description: The member that the pod answered as, hexadecimal.
+                        description: The member id that the pod reported, in hexadecimal.
                         pattern: ^[1-9a-f][0-9a-f]{0,15}$
                         type: string
                       pod:
-                        description: The pod that last used it.
+                        description: The pod that last used the volume.
                         type: string
                       raftIndex:
-                        description: The raft index that it had reached, decimal.
+                        description: The raft index that the member had reached, in decimal.
                         pattern: ^[0-9]{1,20}$
                         type: string
                       removed:
-                        description: True once etcd no longer lists the member, and has all of the PVC's data. Only then may the garbage collector delete a PVC that has deletion protection.
+                        description: True once etcd no longer lists the member, and the cluster has all of the PVC's data. Only then can the garbage collector delete a PVC that has deletion protection.
                         type: boolean
                     required:
                       - clusterId
@@ -687,10 +687,10 @@ spec:
                       - pod
                       - raftIndex
                     type: object
-                  description: What each volume held when its pod last answered, by the uid of its PVC, or of the pod if it has none. Its data is not deleted while the other voters have another cluster id or a lower raft index. Renewed with the rest of the status.
+                  description: What each volume held when its pod last responded. The key is the uid of the PVC, or of the pod if it has no PVC. etcd-guard denies the deletion of a volume's data while the other voters have another cluster id or a lower raft index. Updated with the rest of the status.
                   type: object
                 voters:
-                  description: Voting members in etcd's member list. A deleted pod's member stays in it. While Reachable is not True it is the number that was last known.
+                  description: The number of voting members in etcd's member list. The member of a deleted pod stays in that list. While Reachable is not True, this is the last known number.
                   format: int32
                   minimum: 0
                   type: integer
@@ -744,21 +744,21 @@ spec:
           jsonPath: .metadata.creationTimestamp
           type: date
         - name: Reason
-          description: Why the lock is not fully in effect; empty when all is well.
+          description: Why the lock is not fully in effect. Empty if there is no problem.
           jsonPath: .status.reason
           type: string
         - name: Last Check
-          description: Time since the last check. Over ten minutes means etcd-guard is down.
+          description: Time since the last check. More than ten minutes means that etcd-guard is down.
           jsonPath: .status.lastCheckTime
           type: date
         - name: Denials
-          description: How many requests it has refused.
+          description: How many requests the lock has denied.
           jsonPath: .status.denials
           priority: 1
           type: integer
       schema:
         openAPIV3Schema:
-          description: ExclusiveLock lets only named actors change objects with certain labels in its namespace, as for a maintenance window. The namespace needs the label etcd-guard.io/lock=enabled. Deleting the lock ends it.
+          description: ExclusiveLock allows only the listed actors to change objects with certain labels in its namespace, for example during a maintenance window. The namespace requires the label etcd-guard.io/lock=enabled. To end the lock, delete it.
           properties:
             apiVersion:
               description: etcd-guard.io/v1alpha1
@@ -773,7 +773,7 @@ spec:
               properties:
                 enforcement:
                   default: Deny
-                  description: Deny refuses; Warn allows with a warning that says what would be refused.
+                  description: Deny denies changes by other callers. Warn allows them, with a warning that says what would be denied.
                   enum:
                     - Deny
                     - Warn
@@ -784,13 +784,13 @@ spec:
                   items:
                     properties:
                       name:
-                        description: The full name as the API server knows it. For a ServiceAccount, only its own name.
+                        description: The full name as the API server knows it. For a ServiceAccount, only the name of the ServiceAccount.
                         maxLength: 512
                         minLength: 1
                         pattern: ^\S(.*\S)?$
                         type: string
                       kind:
-                        description: Group allows every user in that group.
+                        description: The kind of actor. Group allows every user in that group.
                         enum:
                           - ServiceAccount
                           - User
@@ -817,7 +817,7 @@ spec:
                   default:
                     - UPDATE
                     - DELETE
-                  description: What is refused. UPDATE includes patches, scale and ephemeral containers; DELETE includes evictions. A label change that would take an object out of the lock, or bring one into it, is an UPDATE of something locked.
+                  description: The operations that are denied. UPDATE includes patches, scaling and ephemeral containers. DELETE includes evictions. A label change that would move an object into or out of the lock counts as an UPDATE of a locked object.
                   items:
                     enum:
                       - CREATE
@@ -829,7 +829,7 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 reason:
-                  description: Why the lock exists; shown to callers who are refused.
+                  description: Why the lock exists. Callers see this text when their request is denied.
                   maxLength: 1024
                   type: string
                 resources:
@@ -841,7 +841,7 @@ spec:
                     - services
                     - statefulsets.apps
                     - deployments.apps
-                  description: 'Plural names of what is locked, with their group where there is one: pods, statefulsets.apps. The webhook configuration etcd-guard-locks has to name them as well; it names the default ones, EtcdGuards and ExclusiveLocks.'
+                  description: The resources to lock, as plural names with their API group if they have one, such as pods or statefulsets.apps. The webhook configuration etcd-guard-locks must list them too. It already lists the default resources, EtcdGuards and ExclusiveLocks.
                   items:
                     maxLength: 253
                     pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -851,7 +851,7 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 selector:
-                  description: Selects the objects by their labels, in this namespace. It must not be empty.
+                  description: Selects the locked objects in this namespace by their labels. The selector must not be empty.
                   minProperties: 1
                   properties:
                     matchExpressions:
@@ -873,7 +873,7 @@ spec:
                               - DoesNotExist
                             type: string
                           values:
-                            description: For In and NotIn at least one; none for Exists and DoesNotExist.
+                            description: At least one value for In and NotIn. No values for Exists and DoesNotExist.
                             items:
                               maxLength: 63
                               pattern: ^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$
@@ -904,25 +904,25 @@ spec:
                   type: object
                   x-kubernetes-map-type: atomic
                 until:
-                  description: When the lock expires, such as 2027-01-01T00:00:00Z. If unset, it applies until it is deleted.
+                  description: When the lock expires, such as 2027-01-01T00:00:00Z. If unset, the lock applies until it is deleted.
                   format: date-time
                   type: string
               required:
                 - selector
               type: object
             status:
-              description: What etcd-guard has seen of the lock. Decisions don't rely on it.
+              description: The lock as etcd-guard last saw it. Decisions don't rely on this status.
               properties:
                 conditions:
-                  description: 'Accepted: the spec is valid, and the API server has such resources. InForce: the lock is enforced now. Counted: matched counts every locked object.'
+                  description: 'Accepted: the spec is valid, and the API server has the listed resources. InForce: the lock is active. Counted: status.matched counts every locked object.'
                   items:
                     properties:
                       lastTransitionTime:
-                        description: When status last changed.
+                        description: When the status of the condition last changed.
                         format: date-time
                         type: string
                       message:
-                        description: The cause in a sentence, for people.
+                        description: The cause, as a human-readable sentence.
                         maxLength: 32768
                         type: string
                       observedGeneration:
@@ -931,13 +931,13 @@ spec:
                         minimum: 0
                         type: integer
                       reason:
-                        description: The cause in one word, for programs.
+                        description: The cause, as a machine-readable word. etcd-guard explain REASON describes it.
                         maxLength: 1024
                         minLength: 1
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                         type: string
                       status:
-                        description: Unknown if it can't be determined.
+                        description: True, False, or Unknown if the condition can't be determined.
                         enum:
                           - 'True'
                           - 'False'
@@ -960,7 +960,7 @@ spec:
                     - type
                   x-kubernetes-list-type: map
                 denials:
-                  description: How many requests it has refused, not counting dry runs. API servers may ask twice about one request.
+                  description: How many requests the lock has denied, not counting dry runs. An API server may send one request twice.
                   format: int64
                   minimum: 0
                   type: integer
@@ -972,7 +972,7 @@ spec:
                   format: date-time
                   type: string
                 lastDenied:
-                  description: The last request that it has refused.
+                  description: The last request that the lock has denied.
                   properties:
                     name:
                       description: The name of the object.
@@ -981,11 +981,11 @@ spec:
                       description: Plural name and group, such as statefulsets.apps.
                       type: string
                     time:
-                      description: When it was refused.
+                      description: When the request was denied.
                       format: date-time
                       type: string
                     user:
-                      description: Who asked.
+                      description: The user who sent the request.
                       type: string
                   required:
                     - time
@@ -1004,7 +1004,7 @@ spec:
                   minimum: 0
                   type: integer
                 reason:
-                  description: The reason why Accepted is not True, or else why InForce is not; absent when all is well.
+                  description: The reason of the condition Accepted if it is not True, otherwise that of InForce. Absent if both are True.
                   maxLength: 1024
                   minLength: 1
                   pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$

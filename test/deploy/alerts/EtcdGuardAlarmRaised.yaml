@@ -20,7 +20,7 @@ tests:
           - exp_labels: { severity: critical, namespace: default, guard: etcd, alarm: NOSPACE }
             exp_annotations:
               summary: 'etcd cluster default/etcd has a NOSPACE alarm.'
-              description: 'etcd refuses writes, although its members may look healthy. The alarm stays until it is disarmed, also after its member was replaced.'
+              description: 'etcd rejects writes, although its members may look healthy. The alarm stays until you disarm it, even after its member is replaced.'
               runbook: docs/runbooks/EtcdGuardAlarmRaised.md
       - alertname: EtcdGuardAlarmRaised
         eval_time: 11m30s

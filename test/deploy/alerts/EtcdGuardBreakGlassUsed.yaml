@@ -22,7 +22,7 @@ tests:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
               summary: 'A pod of etcd cluster default/etcd was deleted without a check, by break-glass.'
-              description: 'It had the annotation etcd-guard.io/break-glass in the last 15 minutes. etcd was not asked: check that it has a leader, and that its members are back.'
+              description: 'In the last 15 minutes, a deletion was allowed because of the annotation etcd-guard.io/break-glass. etcd was not queried. Check that the cluster has a leader, and that its members are back.'
               runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
       - alertname: EtcdGuardBreakGlassUsed
         eval_time: 22m
@@ -41,7 +41,7 @@ tests:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
               summary: 'A pod of etcd cluster default/etcd was deleted without a check, by break-glass.'
-              description: 'It had the annotation etcd-guard.io/break-glass in the last 15 minutes. etcd was not asked: check that it has a leader, and that its members are back.'
+              description: 'In the last 15 minutes, a deletion was allowed because of the annotation etcd-guard.io/break-glass. etcd was not queried. Check that the cluster has a leader, and that its members are back.'
               runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
       - alertname: EtcdGuardBreakGlassUsed
         eval_time: 30m
@@ -49,7 +49,7 @@ tests:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
               summary: 'A pod of etcd cluster default/etcd was deleted without a check, by break-glass.'
-              description: 'It had the annotation etcd-guard.io/break-glass in the last 15 minutes. etcd was not asked: check that it has a leader, and that its members are back.'
+              description: 'In the last 15 minutes, a deletion was allowed because of the annotation etcd-guard.io/break-glass. etcd was not queried. Check that the cluster has a leader, and that its members are back.'
               runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
       - alertname: EtcdGuardBreakGlassUsed
         eval_time: 36m

@@ -18,7 +18,7 @@ tests:
           - exp_labels: { severity: warning, job: 'etcd-guard', instance: '10.0.0.1:8080' }
             exp_annotations:
               summary: 'The certificate that etcd-guard serves at 10.0.0.1:8080 expires in 13d 22h 50m 0s.'
-              description: "It should have been renewed by now. When it expires the API server rejects it, and pods in protected namespaces can't be deleted any more."
+              description: 'The certificate should have been renewed by now. When it expires, the API server rejects it, and pods in protected namespaces can no longer be deleted.'
               runbook: docs/runbooks/EtcdGuardCertificateExpiring.md
       - alertname: EtcdGuardCertificateExpiring
         eval_time: 2h10m

@@ -15,8 +15,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, namespace: default, guard: etcd }
             exp_annotations:
-              summary: '3 pods of etcd cluster default/etcd lose their data when they end.'
-              description: 'Somebody has deleted the PersistentVolumeClaims that they keep it on. All goes on answering until the pods restart elsewhere. Save a snapshot now, then replace the members one by one.'
+              summary: '3 pods of etcd cluster default/etcd will lose their data when they are deleted.'
+              description: 'The PersistentVolumeClaims that hold their data are being deleted. The members keep working until their pods are replaced. Save a snapshot now, then replace the members one at a time.'
               runbook: docs/runbooks/EtcdGuardClaimTerminating.md
       - alertname: EtcdGuardClaimTerminating
         eval_time: 30m

@@ -17,8 +17,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
-              summary: 'Deletions of pods of etcd cluster default/etcd are refused repeatedly.'
-              description: '12 refusals a minute, for 10 minutes: a drain, an autoscaler or a controller keeps retrying. etcd is safe.'
+              summary: 'Deletions of pods of etcd cluster default/etcd are denied repeatedly.'
+              description: 'etcd-guard has denied 12 requests a minute for 10 minutes. A drain, an autoscaler or a controller keeps retrying. The denied requests do not affect etcd.'
               runbook: docs/runbooks/EtcdGuardDenialsStorm.md
       - alertname: EtcdGuardDenialsStorm
         eval_time: 36m

@@ -17,8 +17,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: 'No replica of etcd-guard takes reviews.'
-              description: "Pods of etcd can't be deleted, and none in protected namespaces drained (failurePolicy Fail), or are not guarded (Ignore). etcd itself is not affected. It heals by itself once a replica is ready."
+              summary: 'No replica of etcd-guard is ready.'
+              description: "With failurePolicy Fail, etcd pods can't be deleted, and evictions in protected namespaces can fail. With Ignore, etcd pods are not protected. etcd itself is not affected. This ends as soon as a replica is ready."
               runbook: docs/runbooks/EtcdGuardDown.md
       - alertname: EtcdGuardDown
         eval_time: 8m
@@ -39,8 +39,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: 'No replica of etcd-guard takes reviews.'
-              description: "Pods of etcd can't be deleted, and none in protected namespaces drained (failurePolicy Fail), or are not guarded (Ignore). etcd itself is not affected. It heals by itself once a replica is ready."
+              summary: 'No replica of etcd-guard is ready.'
+              description: "With failurePolicy Fail, etcd pods can't be deleted, and evictions in protected namespaces can fail. With Ignore, etcd pods are not protected. etcd itself is not affected. This ends as soon as a replica is ready."
               runbook: docs/runbooks/EtcdGuardDown.md
   - name: 'Near miss: one after the other restarts, but never both at once for two minutes.'
     interval: 1m

@@ -19,8 +19,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, method: 'Status' }
             exp_annotations:
-              summary: 'etcd answers Status slowly.'
-              description: 'One answer in ten takes more than 950ms. Usual causes are slow disks and distant members. Reviews may become Unverifiable.'
+              summary: 'etcd responds slowly to Status.'
+              description: 'One response in ten takes more than 950ms. The usual causes are slow disks and distant members. Deletions may be denied as Unverifiable.'
               runbook: docs/runbooks/EtcdGuardEtcdCallsSlow.md
       - alertname: EtcdGuardEtcdCallsSlow
         eval_time: 50m

@@ -19,8 +19,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, method: 'Status' }
             exp_annotations:
-              summary: '50% of the Status requests to etcd get no answer in time.'
-              description: 'One dead member of three would be fewer. Check the network between etcd-guard and etcd, and etcd itself.'
+              summary: '50% of the Status requests to etcd time out.'
+              description: 'That is more than one dead member out of three would cause. Check the network between etcd-guard and etcd, and etcd itself.'
               runbook: docs/runbooks/EtcdGuardEtcdCallsTimeOut.md
       - alertname: EtcdGuardEtcdCallsTimeOut
         eval_time: 40m

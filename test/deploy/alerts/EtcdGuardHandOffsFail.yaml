@@ -17,8 +17,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
-              summary: "Leadership of etcd cluster default/etcd can't be moved."
-              description: "4 hand-offs failed in 15 minutes. Drains and rolling updates wait at the leader's pod."
+              summary: 'Leadership transfers in etcd cluster default/etcd are failing.'
+              description: "4 leadership transfers failed in 15 minutes. Drains and rolling updates are blocked at the leader's pod."
               runbook: docs/runbooks/EtcdGuardHandOffsFail.md
       - alertname: EtcdGuardHandOffsFail
         eval_time: 30m

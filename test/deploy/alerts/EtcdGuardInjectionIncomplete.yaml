@@ -19,8 +19,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, outcome: incomplete }
             exp_annotations:
-              summary: 'New pods lack files, the gate or the grace period that their EtcdGuard injects (outcome: incomplete).'
-              description: 'Counted in the last hour: 2. Incomplete: they got a part, or nothing. Failed: they got nothing, because etcd-guard failed. They stay like that until they are replaced.'
+              summary: 'New pods lack the files, readiness gate or grace period that their EtcdGuard injects (outcome: incomplete).'
+              description: 'Pods affected in the last hour: 2. With the outcome incomplete, a pod got only a part of the injection, or nothing. With failed, it got nothing because of an error in etcd-guard. The pods stay that way until they are replaced.'
               runbook: docs/runbooks/EtcdGuardInjectionIncomplete.md
       - alertname: EtcdGuardInjectionIncomplete
         eval_time: 130m
@@ -38,8 +38,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, outcome: failed }
             exp_annotations:
-              summary: 'New pods lack files, the gate or the grace period that their EtcdGuard injects (outcome: failed).'
-              description: 'Counted in the last hour: 1. Incomplete: they got a part, or nothing. Failed: they got nothing, because etcd-guard failed. They stay like that until they are replaced.'
+              summary: 'New pods lack the files, readiness gate or grace period that their EtcdGuard injects (outcome: failed).'
+              description: 'Pods affected in the last hour: 1. With the outcome incomplete, a pod got only a part of the injection, or nothing. With failed, it got nothing because of an error in etcd-guard. The pods stay that way until they are replaced.'
               runbook: docs/runbooks/EtcdGuardInjectionIncomplete.md
       - alertname: EtcdGuardInjectionIncomplete
         eval_time: 130m

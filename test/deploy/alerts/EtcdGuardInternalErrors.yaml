@@ -17,8 +17,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, operation: delete }
             exp_annotations:
-              summary: 'etcd-guard refused a request of kind delete because of its own failure.'
-              description: 'Mostly it could not read EtcdGuards or pods from the API server. Until it can, all deletions in protected namespaces are refused, also of pods that are no etcd.'
+              summary: 'etcd-guard denied a request of kind delete because of an internal error.'
+              description: "Usually etcd-guard could not read EtcdGuards or pods from the API server. Until it can, deletions in protected namespaces are denied, even for pods that don't run etcd."
               runbook: docs/runbooks/EtcdGuardInternalErrors.md
       - alertname: EtcdGuardInternalErrors
         eval_time: 17m

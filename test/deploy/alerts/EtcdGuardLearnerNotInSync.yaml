@@ -15,8 +15,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: default, guard: etcd, member: etcd-3 }
             exp_annotations:
-              summary: 'Learner etcd-3 of etcd cluster default/etcd does not catch up.'
-              description: "For 30 minutes it has been behind the leader or has not answered, so it can't be promoted: the cluster has one voter less than planned."
+              summary: 'Learner etcd-3 of etcd cluster default/etcd is not catching up.'
+              description: "For 30 minutes the learner has been behind the leader or unreachable, so it can't be promoted. The cluster has one voter fewer than planned."
               runbook: docs/runbooks/EtcdGuardLearnerNotInSync.md
       - alertname: EtcdGuardLearnerNotInSync
         eval_time: 45m
@@ -37,8 +37,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: default, guard: etcd, member: 8e9e05c52164694d }
             exp_annotations:
-              summary: 'Learner 8e9e05c52164694d of etcd cluster default/etcd does not catch up.'
-              description: "For 30 minutes it has been behind the leader or has not answered, so it can't be promoted: the cluster has one voter less than planned."
+              summary: 'Learner 8e9e05c52164694d of etcd cluster default/etcd is not catching up.'
+              description: "For 30 minutes the learner has been behind the leader or unreachable, so it can't be promoted. The cluster has one voter fewer than planned."
               runbook: docs/runbooks/EtcdGuardLearnerNotInSync.md
   - name: 'Near miss: promoted after 25 minutes, so that its series ends.'
     interval: 1m

@@ -17,8 +17,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: default, lock: lockred }
             exp_annotations:
-              summary: 'ExclusiveLock default/lockred refuses changes repeatedly.'
-              description: "12 refusals a minute, for 10 minutes: a controller or a script keeps retrying. It can't succeed until the lock ends, or allows it in spec.exclusive."
+              summary: 'ExclusiveLock default/lockred denies changes repeatedly.'
+              description: "The lock has denied 12 requests a minute for 10 minutes. A controller or a script keeps retrying. It can't succeed until the lock ends, or until spec.exclusive lists that caller."
               runbook: docs/runbooks/EtcdGuardLockDenialsStorm.md
       - alertname: EtcdGuardLockDenialsStorm
         eval_time: 36m

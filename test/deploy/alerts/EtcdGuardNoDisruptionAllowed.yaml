@@ -21,8 +21,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
-              summary: 'etcd cluster default/etcd can spare no member.'
-              description: 'It has a leader, but for 30 minutes there was no healthy voter beyond the quorum: the loss of one more member stops etcd. Drains of its nodes wait.'
+              summary: "etcd cluster default/etcd can't tolerate the loss of another member."
+              description: 'The cluster has a leader, but for 30 minutes it has had only as many healthy voters as the quorum requires. If one more member fails, etcd stops. Drains of its nodes are blocked.'
               runbook: docs/runbooks/EtcdGuardNoDisruptionAllowed.md
       - alertname: EtcdGuardNoDisruptionAllowed
         eval_time: 44m
@@ -55,8 +55,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
-              summary: 'etcd cluster default/etcd can spare no member.'
-              description: 'It has a leader, but for 30 minutes there was no healthy voter beyond the quorum: the loss of one more member stops etcd. Drains of its nodes wait.'
+              summary: "etcd cluster default/etcd can't tolerate the loss of another member."
+              description: 'The cluster has a leader, but for 30 minutes it has had only as many healthy voters as the quorum requires. If one more member fails, etcd stops. Drains of its nodes are blocked.'
               runbook: docs/runbooks/EtcdGuardNoDisruptionAllowed.md
   - name: 'Near miss: back after 29 minutes.'
     interval: 1m

@@ -19,7 +19,7 @@ tests:
           - exp_labels: { severity: critical, namespace: default, guard: etcd }
             exp_annotations:
               summary: 'etcd cluster default/etcd has no leader that a quorum confirms.'
-              description: "Either etcd has lost its quorum and takes no writes, or etcd-guard can't reach its members. Deletions and evictions of its pods are refused meanwhile."
+              description: "Either etcd has lost its quorum and accepts no writes, or etcd-guard can't reach its members. Deletions and evictions of its pods are denied meanwhile."
               runbook: docs/runbooks/EtcdGuardNoLeader.md
       - alertname: EtcdGuardNoLeader
         eval_time: 3m30s
@@ -38,7 +38,7 @@ tests:
           - exp_labels: { severity: critical, namespace: default, guard: etcd }
             exp_annotations:
               summary: 'etcd cluster default/etcd has no leader that a quorum confirms.'
-              description: "Either etcd has lost its quorum and takes no writes, or etcd-guard can't reach its members. Deletions and evictions of its pods are refused meanwhile."
+              description: "Either etcd has lost its quorum and accepts no writes, or etcd-guard can't reach its members. Deletions and evictions of its pods are denied meanwhile."
               runbook: docs/runbooks/EtcdGuardNoLeader.md
       - alertname: EtcdGuardNoLeader
         eval_time: 3m30s
@@ -46,7 +46,7 @@ tests:
           - exp_labels: { severity: critical, namespace: default, guard: etcd }
             exp_annotations:
               summary: 'etcd cluster default/etcd has no leader that a quorum confirms.'
-              description: "Either etcd has lost its quorum and takes no writes, or etcd-guard can't reach its members. Deletions and evictions of its pods are refused meanwhile."
+              description: "Either etcd has lost its quorum and accepts no writes, or etcd-guard can't reach its members. Deletions and evictions of its pods are denied meanwhile."
               runbook: docs/runbooks/EtcdGuardNoLeader.md
       - alertname: EtcdGuardNoLeader
         eval_time: 5m
@@ -54,7 +54,7 @@ tests:
           - exp_labels: { severity: critical, namespace: default, guard: etcd }
             exp_annotations:
               summary: 'etcd cluster default/etcd has no leader that a quorum confirms.'
-              description: "Either etcd has lost its quorum and takes no writes, or etcd-guard can't reach its members. Deletions and evictions of its pods are refused meanwhile."
+              description: "Either etcd has lost its quorum and accepts no writes, or etcd-guard can't reach its members. Deletions and evictions of its pods are denied meanwhile."
               runbook: docs/runbooks/EtcdGuardNoLeader.md
   - name: 'It ends when the replica that takes over sees a leader, though the last word of the other was that there is none.'
     interval: 15s
@@ -70,7 +70,7 @@ tests:
           - exp_labels: { severity: critical, namespace: default, guard: etcd }
             exp_annotations:
               summary: 'etcd cluster default/etcd has no leader that a quorum confirms.'
-              description: "Either etcd has lost its quorum and takes no writes, or etcd-guard can't reach its members. Deletions and evictions of its pods are refused meanwhile."
+              description: "Either etcd has lost its quorum and accepts no writes, or etcd-guard can't reach its members. Deletions and evictions of its pods are denied meanwhile."
               runbook: docs/runbooks/EtcdGuardNoLeader.md
       - alertname: EtcdGuardNoLeader
         eval_time: 4m30s

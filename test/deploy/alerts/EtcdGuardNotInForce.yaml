@@ -18,7 +18,7 @@ tests:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
               summary: 'etcd cluster default/etcd has 3 pods, and is not protected yet.'
-              description: "etcd-guard has never seen a quorum of this etcd. Until it has, it lets go the pods that it can't judge. The reason in `kubectl get etcdguards` says why it does not reach etcd."
+              description: "etcd-guard has never seen a quorum of this cluster. Until it does, it allows the deletions that it can't check. The REASON column of `kubectl get etcdguards` says why it can't reach etcd."
               runbook: docs/runbooks/EtcdGuardNotInForce.md
       - alertname: EtcdGuardNotInForce
         eval_time: 35m

@@ -18,7 +18,7 @@ tests:
           - exp_labels: { severity: warning, job: 'etcd-guard', instance: '10.0.0.1:8080', file: guards }
             exp_annotations:
               summary: "etcd-guard at 10.0.0.1:8080 can't use the new version of its guards."
-              description: 'The old version stays in use. The log has the fault of the new one.'
+              description: "The old version stays in use. etcd-guard's log says what is wrong with the new version."
               runbook: docs/runbooks/EtcdGuardReloadFailed.md
       - alertname: EtcdGuardReloadFailed
         eval_time: 67m

@@ -17,8 +17,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: 'etcd-guard', instance: '10.0.0.2:8080' }
             exp_annotations:
-              summary: 'etcd-guard at 10.0.0.2:8080 does not answer or is not ready.'
-              description: 'It has been so for 10 minutes. If it is the last replica, EtcdGuardDown fires, too; otherwise the others answer, and one more failure would block deletions of etcd pods.'
+              summary: 'etcd-guard at 10.0.0.2:8080 is unreachable or not ready.'
+              description: 'The replica has been down for 10 minutes. If it is the last replica, EtcdGuardDown fires too. Otherwise the other replicas still respond, but one more failure could block deletions of etcd pods.'
               runbook: docs/runbooks/EtcdGuardReplicaDown.md
       - alertname: EtcdGuardReplicaDown
         eval_time: 16m
@@ -39,8 +39,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: 'etcd-guard', instance: '10.0.0.1:8080' }
             exp_annotations:
-              summary: 'etcd-guard at 10.0.0.1:8080 does not answer or is not ready.'
-              description: 'It has been so for 10 minutes. If it is the last replica, EtcdGuardDown fires, too; otherwise the others answer, and one more failure would block deletions of etcd pods.'
+              summary: 'etcd-guard at 10.0.0.1:8080 is unreachable or not ready.'
+              description: 'The replica has been down for 10 minutes. If it is the last replica, EtcdGuardDown fires too. Otherwise the other replicas still respond, but one more failure could block deletions of etcd pods.'
               runbook: docs/runbooks/EtcdGuardReplicaDown.md
       - alertname: EtcdGuardReplicaDown
         eval_time: 16m

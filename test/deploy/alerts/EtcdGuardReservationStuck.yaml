@@ -16,7 +16,7 @@ tests:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
               summary: "A pod of etcd cluster default/etcd can't be deleted, although etcd-guard allows it."
-              description: 'A reservation stood for 16 of the last 20 minutes. Another webhook or a PodDisruptionBudget refuses the deletion, and until it ends the other members are refused.'
+              description: 'A deletion was reserved for 16 of the last 20 minutes. Another webhook or a PodDisruptionBudget denies that deletion. Until the reservation ends, deletions of the other members are denied.'
               runbook: docs/runbooks/EtcdGuardReservationStuck.md
       - alertname: EtcdGuardReservationStuck
         eval_time: 45m
@@ -38,7 +38,7 @@ tests:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
               summary: "A pod of etcd cluster default/etcd can't be deleted, although etcd-guard allows it."
-              description: 'A reservation stood for 17 of the last 20 minutes. Another webhook or a PodDisruptionBudget refuses the deletion, and until it ends the other members are refused.'
+              description: 'A deletion was reserved for 17 of the last 20 minutes. Another webhook or a PodDisruptionBudget denies that deletion. Until the reservation ends, deletions of the other members are denied.'
               runbook: docs/runbooks/EtcdGuardReservationStuck.md
   - name: 'Near miss: five members are replaced one after the other, two minutes each.'
     interval: 1m

@@ -19,16 +19,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, name: pods.auto.etcd-guard.io }
             exp_annotations:
-              summary: 'The API server let a request pass unreviewed, since the webhook pods.auto.etcd-guard.io failed.'
-              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its PVCs.'
+              summary: 'The API server allowed a request without a check, because the webhook pods.auto.etcd-guard.io failed.'
+              description: 'In the last 15 minutes, etcd-guard timed out or was unreachable. The metric does not show whether the request concerned etcd. Check that each etcd cluster has a leader, its members and its PVCs.'
               runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alertname: EtcdGuardReviewSkipped
         eval_time: 34m
         exp_alerts:
           - exp_labels: { severity: warning, name: pods.auto.etcd-guard.io }
             exp_annotations:
-              summary: 'The API server let a request pass unreviewed, since the webhook pods.auto.etcd-guard.io failed.'
-              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its PVCs.'
+              summary: 'The API server allowed a request without a check, because the webhook pods.auto.etcd-guard.io failed.'
+              description: 'In the last 15 minutes, etcd-guard timed out or was unreachable. The metric does not show whether the request concerned etcd. Check that each etcd cluster has a leader, its members and its PVCs.'
               runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alertname: EtcdGuardReviewSkipped
         eval_time: 36m
@@ -51,8 +51,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, name: claims.etcd-guard.io }
             exp_annotations:
-              summary: 'The API server let a request pass unreviewed, since the webhook claims.etcd-guard.io failed.'
-              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its PVCs.'
+              summary: 'The API server allowed a request without a check, because the webhook claims.etcd-guard.io failed.'
+              description: 'In the last 15 minutes, etcd-guard timed out or was unreachable. The metric does not show whether the request concerned etcd. Check that each etcd cluster has a leader, its members and its PVCs.'
               runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alertname: EtcdGuardReviewSkipped
         eval_time: 37m
@@ -75,8 +75,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, name: other-pods.auto.etcd-guard.io }
             exp_annotations:
-              summary: 'The API server let a request pass unreviewed, since the webhook other-pods.auto.etcd-guard.io failed.'
-              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its PVCs.'
+              summary: 'The API server allowed a request without a check, because the webhook other-pods.auto.etcd-guard.io failed.'
+              description: 'In the last 15 minutes, etcd-guard timed out or was unreachable. The metric does not show whether the request concerned etcd. Check that each etcd cluster has a leader, its members and its PVCs.'
               runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alertname: EtcdGuardReviewSkipped
         eval_time: 42m

@@ -21,8 +21,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, operation: delete }
             exp_annotations:
-              summary: 'Reviews of kind delete take nearly as long as the API server waits.'
-              description: "One in a hundred takes more than 9.95s; the webhook's timeout is 10 s, and slower reviews are refused (failurePolicy Fail), or pass unchecked (Ignore)."
+              summary: "Reviews of kind delete are close to the webhook's timeout."
+              description: "One review in a hundred takes more than 9.95s. The webhook's timeout is 10 s. Requests that time out are denied (failurePolicy Fail) or allowed without a check (Ignore)."
               runbook: docs/runbooks/EtcdGuardReviewsSlow.md
       - alertname: EtcdGuardReviewsSlow
         eval_time: 35m

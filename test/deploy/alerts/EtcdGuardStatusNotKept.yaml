@@ -18,7 +18,7 @@ tests:
           - exp_labels: { severity: warning }
             exp_annotations:
               summary: 'No replica of etcd-guard monitors the etcd clusters.'
-              description: "Reviews are answered, but the status of EtcdGuards is stale and there are no etcdguard_cluster metrics, so alerts about lost leaders and missing members can't fire."
+              description: "Deletions are still checked, but the status of EtcdGuards is stale. The etcdguard_cluster metrics are missing, so alerts about lost leaders and missing members can't fire."
               runbook: docs/runbooks/EtcdGuardStatusNotKept.md
       - alertname: EtcdGuardStatusNotKept
         eval_time: 13m

@@ -18,7 +18,7 @@ tests:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
               summary: 'etcd cluster default/etcd has 3 pods, and is not protected.'
-              description: 'Its EtcdGuard was suspended an hour ago or earlier, as for a shutdown, but the pods are there: each of them can be deleted.'
+              description: 'Its EtcdGuard has been suspended for at least an hour, as for a shutdown, but the pods still exist. Any of them can be deleted.'
               runbook: docs/runbooks/EtcdGuardSuspended.md
       - alertname: EtcdGuardSuspended
         eval_time: 92m

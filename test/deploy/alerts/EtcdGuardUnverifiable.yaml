@@ -17,8 +17,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: default, guard: etcd }
             exp_annotations:
-              summary: 'etcd-guard could not judge etcd cluster default/etcd.'
-              description: '6 answers in 15 minutes were Unverifiable: refused without a verdict, or, with unknown Allow, allowed without one.'
+              summary: 'etcd-guard could not determine the state of etcd cluster default/etcd.'
+              description: '6 requests in 15 minutes had the reason Unverifiable. They were denied or, if policy.unknown permits it, allowed without a check.'
               runbook: docs/runbooks/EtcdGuardUnverifiable.md
       - alertname: EtcdGuardUnverifiable
         eval_time: 30m

@@ -1,5 +1,5 @@
-# Kubernetes 1.30 and newer: makes an EtcdGuard for each etcd of a StatefulSet or an operator that has none, and labels its namespace.
-# docs/auto-protect.md has what is made, and how to say no.
+# Kubernetes 1.30 and newer: creates an EtcdGuard for each unprotected etcd cluster that a StatefulSet or an operator
+# runs, and labels its namespace. docs/auto-protect.md describes what is created, and how to opt out.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

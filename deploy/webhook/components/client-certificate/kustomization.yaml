@@ -1,6 +1,6 @@
-# Accepts reviews only from API servers that present a client certificate. It needs a ConfigMap etcd-guard-client-ca
-# with their CA as ca.crt, and API servers that are set up to present one: docs/security.md has both, in the
-# order in which nothing is refused meanwhile.
+# Accepts admission requests only from API servers that present a client certificate. It requires a ConfigMap
+# etcd-guard-client-ca with their CA as ca.crt, and API servers that are configured to present a certificate.
+# docs/security.md has both steps, in an order that denies no request meanwhile.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -1,6 +1,6 @@
-# For control planes by kubeadm (deploy/control-plane): etcd-guard runs on control-plane nodes, as root, and asks their
-# etcd with the client certificate that kubeadm has put there. It has no capabilities, but sees the files of that
-# folder, which open all of the cluster's data.
+# For kubeadm control planes (deploy/control-plane): runs etcd-guard as root on the control-plane nodes, and connects to
+# their etcd with kubeadm's client certificate. The container has no capabilities, but can read the files of that
+# directory, which give access to all of the cluster's data.
 #
 # For k3s, RKE2 and k0s, which have other files, etcd-guard init -n kube-system prints the same.
 apiVersion: kustomize.config.k8s.io/v1alpha1

@@ -1,5 +1,5 @@
-# The Grafana dashboard, as a ConfigMap with the label grafana_dashboard for Grafana's sidecar. The sidecar has to
-# look in all namespaces (searchNamespace: ALL). Without it, import etcd-guard.json by hand.
+# Creates the Grafana dashboard, as a ConfigMap with the label grafana_dashboard for Grafana's sidecar. The sidecar has
+# to look in all namespaces (searchNamespace: ALL). Without the sidecar, import etcd-guard.json by hand.
 #
 # That file is made by `npm run docs:metrics` of scripts/monitoring/dashboard.ts.
 apiVersion: kustomize.config.k8s.io/v1alpha1

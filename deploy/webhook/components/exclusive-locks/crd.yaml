@@ -43,25 +43,25 @@ spec:
         # After those that were there before it, so that they stand where they always have; empty when all is well.
         - name: Reason
           type: string
-          description: Why the lock is not fully in effect; empty when all is well.
+          description: Why the lock is not fully in effect. Empty if there is no problem.
           jsonPath: .status.reason
         # The columns above are current only if the last check is recent.
         - name: Last Check
           type: date
-          description: Time since the last check. Over ten minutes means etcd-guard is down.
+          description: Time since the last check. More than ten minutes means that etcd-guard is down.
           jsonPath: .status.lastCheckTime
         - name: Denials
           type: integer
           priority: 1
-          description: How many requests it has refused.
+          description: How many requests the lock has denied.
           jsonPath: .status.denials
       schema:
         openAPIV3Schema:
           type: object
           description: >-
-            ExclusiveLock lets only named actors change objects with certain labels in its namespace, as for
-            a maintenance window. The namespace needs the label etcd-guard.io/lock=enabled. Deleting the
-            lock ends it.
+            ExclusiveLock allows only the listed actors to change objects with certain labels in its
+            namespace, for example during a maintenance window. The namespace requires the label
+            etcd-guard.io/lock=enabled. To end the lock, delete it.
           required: [spec]
           properties:
             apiVersion:
@@ -80,9 +80,9 @@ spec:
                 operations:
                   type: array
                   description: >-
-                    What is refused. UPDATE includes patches, scale and ephemeral containers; DELETE
-                    includes evictions. A label change that would take an object out of the lock, or bring
-                    one into it, is an UPDATE of something locked.
+                    The operations that are denied. UPDATE includes patches, scaling and ephemeral
+                    containers. DELETE includes evictions. A label change that would move an object into or
+                    out of the lock counts as an UPDATE of a locked object.
                   default: [UPDATE, DELETE]
                   minItems: 1
                   maxItems: 3
@@ -92,7 +92,9 @@ spec:
                     enum: [CREATE, UPDATE, DELETE]
                 selector:
                   type: object
-                  description: Selects the objects by their labels, in this namespace. It must not be empty.
+                  description: >-
+                    Selects the locked objects in this namespace by their labels. The selector must not be
+                    empty.
                   x-kubernetes-map-type: atomic
                   minProperties: 1
                   properties:
@@ -128,7 +130,7 @@ spec:
                             enum: [In, NotIn, Exists, DoesNotExist]
                           values:
                             type: array
-                            description: For In and NotIn at least one; none for Exists and DoesNotExist.
+                            description: At least one value for In and NotIn. No values for Exists and DoesNotExist.
                             x-kubernetes-list-type: atomic
                             items:
                               type: string
@@ -142,9 +144,9 @@ spec:
                 resources:
                   type: array
                   description: >-
-                    Plural names of what is locked, with their group where there is one: pods,
-                    statefulsets.apps. The webhook configuration etcd-guard-locks has to name them as well;
-                    it names the default ones, EtcdGuards and ExclusiveLocks.
+                    The resources to lock, as plural names with their API group if they have one, such as
+                    pods or statefulsets.apps. The webhook configuration etcd-guard-locks must list them
+                    too. It already lists the default resources, EtcdGuards and ExclusiveLocks.
                   default:
                     - pods
                     - configmaps
@@ -172,12 +174,13 @@ spec:
                     properties:
                       kind:
                         type: string
-                        description: Group allows every user in that group.
+                        description: The kind of actor. Group allows every user in that group.
                         enum: [ServiceAccount, User, Group]
                       name:
                         type: string
                         description: >-
-                          The full name as the API server knows it. For a ServiceAccount, only its own name.
+                          The full name as the API server knows it. For a ServiceAccount, only the name of
+                          the ServiceAccount.
                         minLength: 1
                         maxLength: 512
                         pattern: '^\S(.*\S)?$'
@@ -193,22 +196,24 @@ spec:
                         message: must be the name of a ServiceAccount; its namespace is a field of its own
                 reason:
                   type: string
-                  description: Why the lock exists; shown to callers who are refused.
+                  description: Why the lock exists. Callers see this text when their request is denied.
                   maxLength: 1024
                 until:
                   type: string
                   format: date-time
                   description: >-
-                    When the lock expires, such as 2027-01-01T00:00:00Z. If unset, it applies until it is
-                    deleted.
+                    When the lock expires, such as 2027-01-01T00:00:00Z. If unset, the lock applies until it
+                    is deleted.
                 enforcement:
                   type: string
-                  description: Deny refuses; Warn allows with a warning that says what would be refused.
+                  description: >-
+                    Deny denies changes by other callers. Warn allows them, with a warning that says what
+                    would be denied.
                   enum: [Deny, Warn]
                   default: Deny
             status:
               type: object
-              description: What etcd-guard has seen of the lock. Decisions don't rely on it.
+              description: The lock as etcd-guard last saw it. Decisions don't rely on this status.
               properties:
                 observedGeneration:
                   type: integer
@@ -218,7 +223,8 @@ spec:
                 reason:
                   type: string
                   description: >-
-                    The reason why Accepted is not True, or else why InForce is not; absent when all is well.
+                    The reason of the condition Accepted if it is not True, otherwise that of InForce.
+                    Absent if both are True.
                   minLength: 1
                   maxLength: 1024
                   pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$'
@@ -234,21 +240,21 @@ spec:
                   type: integer
                   format: int64
                   description: >-
-                    How many requests it has refused, not counting dry runs. API servers may ask twice about
-                    one request.
+                    How many requests the lock has denied, not counting dry runs. An API server may send one
+                    request twice.
                   minimum: 0
                 lastDenied:
                   type: object
-                  description: The last request that it has refused.
+                  description: The last request that the lock has denied.
                   required: [time, user, resource, name]
                   properties:
                     time:
                       type: string
                       format: date-time
-                      description: When it was refused.
+                      description: When the request was denied.
                     user:
                       type: string
-                      description: Who asked.
+                      description: The user who sent the request.
                     resource:
                       type: string
                       description: Plural name and group, such as statefulsets.apps.
@@ -264,8 +270,8 @@ spec:
                 conditions:
                   type: array
                   description: >-
-                    Accepted: the spec is valid, and the API server has such resources. InForce: the lock is
-                    enforced now. Counted: matched counts every locked object.
+                    Accepted: the spec is valid, and the API server has the listed resources. InForce: the
+                    lock is active. Counted: status.matched counts every locked object.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:
@@ -279,7 +285,7 @@ spec:
                         maxLength: 316
                       status:
                         type: string
-                        description: Unknown if it can't be determined.
+                        description: True, False, or Unknown if the condition can't be determined.
                         enum: ['True', 'False', Unknown]
                       observedGeneration:
                         type: integer
@@ -290,14 +296,14 @@ spec:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When status last changed.
+                        description: When the status of the condition last changed.
                       reason:
                         type: string
-                        description: The cause in one word, for programs.
+                        description: The cause, as a machine-readable word. etcd-guard explain REASON describes it.
                         minLength: 1
                         maxLength: 1024
                         pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$'
                       message:
                         type: string
-                        description: The cause in a sentence, for people.
+                        description: The cause, as a human-readable sentence.
                         maxLength: 32768

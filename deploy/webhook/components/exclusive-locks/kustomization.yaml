@@ -1,5 +1,6 @@
-# ExclusiveLocks: only named actors may change objects with certain labels. docs/locks.md tells how to use them, what
-# is always allowed, and how to remove them. Without this component the API server asks nothing about them.
+# Enables ExclusiveLocks, which allow only the listed actors to change objects with certain labels. docs/locks.md
+# describes how to use them, what is always allowed, and how to remove them. Without this component, the API server does
+# not call etcd-guard for locks.
 #
 # For Kubernetes before 1.25: apply the files one by one with kubectl apply --validate=false, and add
 # --exclusive-locks to the arguments of the Deployment.

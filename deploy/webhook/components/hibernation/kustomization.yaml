@@ -1,6 +1,6 @@
-# Kubernetes 1.30 and newer: lets the pod garbage collector delete ended pods without asking etcd-guard, for clusters
-# that are shut down with all their nodes. Without it the pods that the API server asks about stay as long as no replica
-# answers.
+# Kubernetes 1.30 and newer: lets the pod garbage collector delete terminated pods without calling etcd-guard, for
+# clusters that are shut down with all their nodes. Without it, the pods that etcd-guard checks stay for as long as no
+# replica responds.
 #
 # The price: if a Node object is deleted by mistake, the collector marks its pods as Failed and deletes them, though
 # their machine runs on. etcd-guard is not asked about etcd members among them.

@@ -1,5 +1,5 @@
-# For API servers that reach nodes but not pods, as some managed ones with a network plugin of their own: the replicas
-# use the network of their node. What that costs:
+# Runs the replicas on the host network, for API servers that can reach nodes but not pods, as in some managed clusters
+# with a custom network plugin. The drawbacks:
 #
 # - No NetworkPolicy holds there. Firewalls have to let the control plane reach port 10443 of the nodes, and no other client.
 # - The namespace may no longer be restricted by Pod Security.

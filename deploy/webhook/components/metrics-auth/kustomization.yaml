@@ -1,5 +1,5 @@
-# TLS on the metrics port, and a token to read it. It needs two Secrets, which docs/security.md says how to make:
-# etcd-guard-metrics-tls (tls.crt, tls.key, and ca.crt for Prometheus) and etcd-guard-metrics-token (token).
+# Serves the metrics port over TLS, and requires a bearer token. It needs two Secrets, which docs/security.md shows how
+# to create: etcd-guard-metrics-tls (tls.crt, tls.key, and ca.crt for Prometheus) and etcd-guard-metrics-token (token).
 #
 # In a kustomization, after the component monitoring, whose PodMonitor is then told of both:
 #

@@ -17,10 +17,10 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: No replica of etcd-guard takes reviews.
-            description: Pods of etcd can't be deleted, and none in protected namespaces drained (failurePolicy
-              Fail), or are not guarded (Ignore). etcd itself is not affected. It heals by itself
-              once a replica is ready.
+            summary: No replica of etcd-guard is ready.
+            description: With failurePolicy Fail, etcd pods can't be deleted, and evictions in protected
+              namespaces can fail. With Ignore, etcd pods are not protected. etcd itself is not
+              affected. This ends as soon as a replica is ready.
             runbook: docs/runbooks/EtcdGuardDown.md
         - alert: EtcdGuardReplicaDown
           expr: up{job="etcd-guard"} == 0 or etcdguard_ready == 0
@@ -28,9 +28,10 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: etcd-guard at {{ $labels.instance }} does not answer or is not ready.
-            description: It has been so for 10 minutes. If it is the last replica, EtcdGuardDown fires, too;
-              otherwise the others answer, and one more failure would block deletions of etcd pods.
+            summary: etcd-guard at {{ $labels.instance }} is unreachable or not ready.
+            description: The replica has been down for 10 minutes. If it is the last replica, EtcdGuardDown
+              fires too. Otherwise the other replicas still respond, but one more failure could
+              block deletions of etcd pods.
             runbook: docs/runbooks/EtcdGuardReplicaDown.md
         - alert: EtcdGuardStatusNotKept
           expr: max(etcdguard_keeps_status) == 0
@@ -39,9 +40,9 @@ spec:
             severity: warning
           annotations:
             summary: No replica of etcd-guard monitors the etcd clusters.
-            description: Reviews are answered, but the status of EtcdGuards is stale and there are no
-              etcdguard_cluster metrics, so alerts about lost leaders and missing members can't
-              fire.
+            description: Deletions are still checked, but the status of EtcdGuards is stale. The
+              etcdguard_cluster metrics are missing, so alerts about lost leaders and missing
+              members can't fire.
             runbook: docs/runbooks/EtcdGuardStatusNotKept.md
         - alert: EtcdGuardNoLeader
           expr: |-
@@ -56,8 +57,8 @@ spec:
           annotations:
             summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has no leader that a quorum
               confirms.
-            description: Either etcd has lost its quorum and takes no writes, or etcd-guard can't reach its
-              members. Deletions and evictions of its pods are refused meanwhile.
+            description: Either etcd has lost its quorum and accepts no writes, or etcd-guard can't reach its
+              members. Deletions and evictions of its pods are denied meanwhile.
             runbook: docs/runbooks/EtcdGuardNoLeader.md
         - alert: EtcdGuardAlarmRaised
           expr: max by (namespace, guard, alarm) (last_over_time(etcdguard_cluster_alarm[3m])) == 1
@@ -66,8 +67,8 @@ spec:
             severity: critical
           annotations:
             summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has a {{ $labels.alarm }} alarm.
-            description: etcd refuses writes, although its members may look healthy. The alarm stays until it is
-              disarmed, also after its member was replaced.
+            description: etcd rejects writes, although its members may look healthy. The alarm stays until you
+              disarm it, even after its member is replaced.
             runbook: docs/runbooks/EtcdGuardAlarmRaised.md
         - alert: EtcdGuardNoDisruptionAllowed
           expr: >-
@@ -83,9 +84,11 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} can spare no member.
-            description: 'It has a leader, but for 30 minutes there was no healthy voter beyond the quorum: the
-              loss of one more member stops etcd. Drains of its nodes wait.'
+            summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} can't tolerate the loss of another
+              member.
+            description: The cluster has a leader, but for 30 minutes it has had only as many healthy voters as
+              the quorum requires. If one more member fails, etcd stops. Drains of its nodes are
+              blocked.
             runbook: docs/runbooks/EtcdGuardNoDisruptionAllowed.md
         - alert: EtcdGuardLearnerNotInSync
           expr: max by (namespace, guard, member) (last_over_time(etcdguard_cluster_learner_in_sync[3m])) == 0
@@ -93,10 +96,10 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Learner {{ $labels.member }} of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }}
-              does not catch up.
-            description: "For 30 minutes it has been behind the leader or has not answered, so it can't be
-              promoted: the cluster has one voter less than planned."
+            summary: Learner {{ $labels.member }} of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} is
+              not catching up.
+            description: For 30 minutes the learner has been behind the leader or unreachable, so it can't be
+              promoted. The cluster has one voter fewer than planned.
             runbook: docs/runbooks/EtcdGuardLearnerNotInSync.md
         - alert: EtcdGuardReservationStuck
           expr: |-
@@ -108,9 +111,9 @@ spec:
           annotations:
             summary: A pod of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} can't be deleted,
               although etcd-guard allows it.
-            description: A reservation stood for {{ $value }} of the last 20 minutes. Another webhook or a
-              PodDisruptionBudget refuses the deletion, and until it ends the other members are
-              refused.
+            description: A deletion was reserved for {{ $value }} of the last 20 minutes. Another webhook or a
+              PodDisruptionBudget denies that deletion. Until the reservation ends, deletions of the
+              other members are denied.
             runbook: docs/runbooks/EtcdGuardReservationStuck.md
         - alert: EtcdGuardClaimTerminating
           expr: max by (namespace, guard) (last_over_time(etcdguard_members_losing_data[3m])) > 0
@@ -118,11 +121,11 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: '{{ $value }} pods of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} lose their
-              data when they end.'
-            description: Somebody has deleted the PersistentVolumeClaims that they keep it on. All goes on
-              answering until the pods restart elsewhere. Save a snapshot now, then replace the
-              members one by one.
+            summary: '{{ $value }} pods of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} will lose
+              their data when they are deleted.'
+            description: The PersistentVolumeClaims that hold their data are being deleted. The members keep
+              working until their pods are replaced. Save a snapshot now, then replace the members
+              one at a time.
             runbook: docs/runbooks/EtcdGuardClaimTerminating.md
         - alert: EtcdGuardSuspended
           expr: |-
@@ -135,8 +138,8 @@ spec:
           annotations:
             summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has {{ $value }} pods, and is not
               protected.
-            description: 'Its EtcdGuard was suspended an hour ago or earlier, as for a shutdown, but the pods
-              are there: each of them can be deleted.'
+            description: Its EtcdGuard has been suspended for at least an hour, as for a shutdown, but the pods
+              still exist. Any of them can be deleted.
             runbook: docs/runbooks/EtcdGuardSuspended.md
         - alert: EtcdGuardNotInForce
           expr: |-
@@ -153,9 +156,9 @@ spec:
           annotations:
             summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has {{ $value }} pods, and is not
               protected yet.
-            description: etcd-guard has never seen a quorum of this etcd. Until it has, it lets go the pods that
-              it can't judge. The reason in `kubectl get etcdguards` says why it does not reach
-              etcd.
+            description: etcd-guard has never seen a quorum of this cluster. Until it does, it allows the
+              deletions that it can't check. The REASON column of `kubectl get etcdguards` says why
+              it can't reach etcd.
             runbook: docs/runbooks/EtcdGuardNotInForce.md
         - alert: EtcdGuardUnguardedPods
           expr: >-
@@ -184,10 +187,10 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: 'Auto-protect leaves {{ $value }} pods of etcd unprotected: {{ $labels.reason }}.'
+            summary: 'Auto-protect leaves {{ $value }} etcd pods unprotected: {{ $labels.reason }}.'
             description: Deletions of these pods are allowed without a check. The metric
-              etcdguard_unguarded_pods has their namespaces, and the runbook the next step for each
-              reason.
+              etcdguard_unguarded_pods shows their namespaces. The runbook has the next step for
+              each reason.
             runbook: docs/runbooks/EtcdGuardAutoProtectIncomplete.md
         - alert: EtcdGuardDenialsStorm
           expr: 60 * sum by (namespace, guard) (rate(etcdguard_denials_total[5m])) > 6
@@ -195,10 +198,11 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Deletions of pods of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} are refused
+            summary: Deletions of pods of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} are denied
               repeatedly.
-            description: '{{ printf "%.0f" $value }} refusals a minute, for 10 minutes: a drain, an autoscaler
-              or a controller keeps retrying. etcd is safe.'
+            description: etcd-guard has denied {{ printf "%.0f" $value }} requests a minute for 10 minutes. A
+              drain, an autoscaler or a controller keeps retrying. The denied requests do not affect
+              etcd.
             runbook: docs/runbooks/EtcdGuardDenialsStorm.md
         - alert: EtcdGuardUnverifiable
           expr: >-
@@ -210,9 +214,10 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: etcd-guard could not judge etcd cluster {{ $labels.namespace }}/{{ $labels.guard }}.
-            description: '{{ printf "%.0f" $value }} answers in 15 minutes were Unverifiable: refused without a
-              verdict, or, with unknown Allow, allowed without one.'
+            summary: etcd-guard could not determine the state of etcd cluster {{ $labels.namespace }}/{{
+              $labels.guard }}.
+            description: '{{ printf "%.0f" $value }} requests in 15 minutes had the reason Unverifiable. They
+              were denied or, if policy.unknown permits it, allowed without a check.'
             runbook: docs/runbooks/EtcdGuardUnverifiable.md
         - alert: EtcdGuardBreakGlassUsed
           expr: |-
@@ -227,8 +232,9 @@ spec:
           annotations:
             summary: A pod of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} was deleted without a
               check, by break-glass.
-            description: 'It had the annotation etcd-guard.io/break-glass in the last 15 minutes. etcd was not
-              asked: check that it has a leader, and that its members are back.'
+            description: In the last 15 minutes, a deletion was allowed because of the annotation
+              etcd-guard.io/break-glass. etcd was not queried. Check that the cluster has a leader,
+              and that its members are back.
             runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
         - alert: EtcdGuardReviewSkipped
           expr: >-
@@ -245,19 +251,21 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The API server let a request pass unreviewed, since the webhook {{ $labels.name }} failed.
-            description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does
-              not count whether the request was about etcd: check that each etcd has a leader, its
-              members and its PVCs.'
+            summary: The API server allowed a request without a check, because the webhook {{ $labels.name }}
+              failed.
+            description: In the last 15 minutes, etcd-guard timed out or was unreachable. The metric does not
+              show whether the request concerned etcd. Check that each etcd cluster has a leader,
+              its members and its PVCs.
             runbook: docs/runbooks/EtcdGuardReviewSkipped.md
         - alert: EtcdGuardHandOffsFail
           expr: sum by (namespace, guard) (increase(etcdguard_handoffs_total{outcome="failed"}[15m])) > 2
           labels:
             severity: warning
           annotations:
-            summary: Leadership of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} can't be moved.
-            description: '{{ printf "%.0f" $value }} hand-offs failed in 15 minutes. Drains and rolling
-              updates wait at the leader''s pod.'
+            summary: Leadership transfers in etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} are
+              failing.
+            description: '{{ printf "%.0f" $value }} leadership transfers failed in 15 minutes. Drains and
+              rolling updates are blocked at the leader''s pod.'
             runbook: docs/runbooks/EtcdGuardHandOffsFail.md
         - alert: EtcdGuardInternalErrors
           expr: |-
@@ -267,9 +275,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: etcd-guard refused a request of kind {{ $labels.operation }} because of its own failure.
-            description: Mostly it could not read EtcdGuards or pods from the API server. Until it can, all
-              deletions in protected namespaces are refused, also of pods that are no etcd.
+            summary: etcd-guard denied a request of kind {{ $labels.operation }} because of an internal error.
+            description: Usually etcd-guard could not read EtcdGuards or pods from the API server. Until it can,
+              deletions in protected namespaces are denied, even for pods that don't run etcd.
             runbook: docs/runbooks/EtcdGuardInternalErrors.md
         - alert: EtcdGuardReviewsSlow
           expr: |-
@@ -280,10 +288,10 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Reviews of kind {{ $labels.operation }} take nearly as long as the API server waits.
-            description: One in a hundred takes more than {{ $value | humanizeDuration }}; the webhook's timeout
-              is 10 s, and slower reviews are refused (failurePolicy Fail), or pass unchecked
-              (Ignore).
+            summary: Reviews of kind {{ $labels.operation }} are close to the webhook's timeout.
+            description: One review in a hundred takes more than {{ $value | humanizeDuration }}. The webhook's
+              timeout is 10 s. Requests that time out are denied (failurePolicy Fail) or allowed
+              without a check (Ignore).
             runbook: docs/runbooks/EtcdGuardReviewsSlow.md
         - alert: EtcdGuardEtcdCallsSlow
           expr: >-
@@ -296,9 +304,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: etcd answers {{ $labels.method }} slowly.
-            description: One answer in ten takes more than {{ $value | humanizeDuration }}. Usual causes are
-              slow disks and distant members. Reviews may become Unverifiable.
+            summary: etcd responds slowly to {{ $labels.method }}.
+            description: One response in ten takes more than {{ $value | humanizeDuration }}. The usual causes
+              are slow disks and distant members. Deletions may be denied as Unverifiable.
             runbook: docs/runbooks/EtcdGuardEtcdCallsSlow.md
         - alert: EtcdGuardEtcdCallsTimeOut
           expr: >-
@@ -311,10 +319,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: '{{ $value | humanizePercentage }} of the {{ $labels.method }} requests to etcd get no
-              answer in time.'
-            description: One dead member of three would be fewer. Check the network between etcd-guard and etcd,
-              and etcd itself.
+            summary: '{{ $value | humanizePercentage }} of the {{ $labels.method }} requests to etcd time out.'
+            description: That is more than one dead member out of three would cause. Check the network between
+              etcd-guard and etcd, and etcd itself.
             runbook: docs/runbooks/EtcdGuardEtcdCallsTimeOut.md
         - alert: EtcdGuardCertificateExpiring
           expr: etcdguard_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -324,8 +331,8 @@ spec:
           annotations:
             summary: The certificate that etcd-guard serves at {{ $labels.instance }} expires in {{ $value |
               humanizeDuration }}.
-            description: It should have been renewed by now. When it expires the API server rejects it, and pods
-              in protected namespaces can't be deleted any more.
+            description: The certificate should have been renewed by now. When it expires, the API server
+              rejects it, and pods in protected namespaces can no longer be deleted.
             runbook: docs/runbooks/EtcdGuardCertificateExpiring.md
         - alert: EtcdGuardCertificateExpiresToday
           expr: etcdguard_certificate_expiry_timestamp_seconds - time() < 86400
@@ -335,9 +342,9 @@ spec:
           annotations:
             summary: The certificate that etcd-guard serves at {{ $labels.instance }} has less than a day left,
               or has expired.
-            description: "Time left (below zero: expired): {{ $value | humanizeDuration }}. With an expired
-              certificate pods in protected namespaces can't be deleted (failurePolicy Fail), or are
-              not guarded (Ignore)."
+            description: "Time left (negative if expired): {{ $value | humanizeDuration }}. With an expired
+              certificate, pods in protected namespaces can't be deleted (failurePolicy Fail) or are
+              not protected (Ignore)."
             runbook: docs/runbooks/EtcdGuardCertificateExpiresToday.md
         - alert: EtcdGuardReloadFailed
           expr: sum by (job, instance, file) (increase(etcdguard_reload_failures_total[1h])) > 0
@@ -345,18 +352,19 @@ spec:
             severity: warning
           annotations:
             summary: etcd-guard at {{ $labels.instance }} can't use the new version of its {{ $labels.file }}.
-            description: The old version stays in use. The log has the fault of the new one.
+            description: The old version stays in use. etcd-guard's log says what is wrong with the new version.
             runbook: docs/runbooks/EtcdGuardReloadFailed.md
         - alert: EtcdGuardInjectionIncomplete
           expr: sum by (outcome) (increase(etcdguard_injections_total{outcome=~"incomplete|failed"}[1h])) > 0
           labels:
             severity: warning
           annotations:
-            summary: 'New pods lack files, the gate or the grace period that their EtcdGuard injects (outcome:
-              {{ $labels.outcome }}).'
-            description: 'Counted in the last hour: {{ printf "%.0f" $value }}. Incomplete: they got a part, or
-              nothing. Failed: they got nothing, because etcd-guard failed. They stay like that
-              until they are replaced.'
+            summary: 'New pods lack the files, readiness gate or grace period that their EtcdGuard injects
+              (outcome: {{ $labels.outcome }}).'
+            description: 'Pods affected in the last hour: {{ printf "%.0f" $value }}. With the outcome
+              incomplete, a pod got only a part of the injection, or nothing. With failed, it got
+              nothing because of an error in etcd-guard. The pods stay that way until they are
+              replaced.'
             runbook: docs/runbooks/EtcdGuardInjectionIncomplete.md
         - alert: EtcdGuardLockDenialsStorm
           expr: 60 * sum by (namespace, lock) (rate(etcdguard_lock_denials_total[5m])) > 6
@@ -364,8 +372,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: ExclusiveLock {{ $labels.namespace }}/{{ $labels.lock }} refuses changes repeatedly.
-            description: '{{ printf "%.0f" $value }} refusals a minute, for 10 minutes: a controller or a
-              script keeps retrying. It can''t succeed until the lock ends, or allows it in
-              spec.exclusive.'
+            summary: ExclusiveLock {{ $labels.namespace }}/{{ $labels.lock }} denies changes repeatedly.
+            description: The lock has denied {{ printf "%.0f" $value }} requests a minute for 10 minutes. A
+              controller or a script keeps retrying. It can't succeed until the lock ends, or until
+              spec.exclusive lists that caller.
             runbook: docs/runbooks/EtcdGuardLockDenialsStorm.md

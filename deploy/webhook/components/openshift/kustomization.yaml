@@ -1,4 +1,5 @@
-# For OpenShift, which assigns user ids to each namespace and refuses pods that ask for others.
+# Omits the fixed user and group ids, because OpenShift assigns ids to each namespace and rejects pods that request
+# others.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

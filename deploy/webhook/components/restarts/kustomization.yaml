@@ -1,6 +1,6 @@
-# Kubernetes 1.30 and newer: judges changes that end a running pod, or restart etcd in it, like an eviction of that pod.
-# These are another image (kubectl set image pod/NAME), a new activeDeadlineSeconds, and a resize of a container whose
-# resizePolicy is RestartContainer, also by the limits of its pod.
+# Kubernetes 1.30 and newer: checks pod updates that stop a running pod, or restart etcd in it, like an eviction of that
+# pod. These updates are a new image (kubectl set image pod/NAME), a new activeDeadlineSeconds, and a resize of a
+# container whose resizePolicy is RestartContainer, also through the limits of its pod.
 #
 # Its conditions keep all other updates of pods from etcd-guard. An older server drops them and asks about each update,
 # which then takes a little longer.
