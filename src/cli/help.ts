@@ -1,31 +1,32 @@
 import { COMMANDS, type Option } from './options.ts';
 import { wrapParagraph } from './table.ts';
 
-const OVERVIEW = `etcd-guard keeps etcd pods from being deleted while they lead or are needed for the quorum.
+const OVERVIEW = `etcd-guard protects etcd clusters on Kubernetes. It denies the deletion of the leader's pod, and of
+any pod that the quorum needs.
 
-Inspect (nothing is changed):
-  etcd-guard status [NAME]   the state of each cluster, and how many members may go
-  etcd-guard check POD       whether POD may be deleted now, and why
-  etcd-guard check node/NAME whether the node can be drained now
-  etcd-guard explain REASON  what a reason means, and what to do
-  etcd-guard wait POD        wait until POD may be deleted, or is healthy
+Inspect (changes nothing):
+  etcd-guard status [NAME]   show the state of each etcd cluster, and which pods can be deleted
+  etcd-guard check POD       check whether POD can be deleted now, and why
+  etcd-guard check node/NAME check whether the node can be drained now
+  etcd-guard explain REASON  explain a reason, and what to do about it
+  etcd-guard wait POD        wait until POD can be deleted, or is healthy
 
-Set up (nothing is changed):
+Set up (changes nothing):
   etcd-guard init [NAME]...  find etcd clusters, and print manifests to protect them
 
 Act:
-  etcd-guard handoff [POD]   move leadership off POD, or off the current leader
-  etcd-guard restore NAME    restore all members from one member or a snapshot
+  etcd-guard handoff [POD]   transfer leadership away from POD, or from the current leader
+  etcd-guard restore NAME    restore all members from one member or a snapshot (stops etcd)
 
-Run:
-  etcd-guard serve           answer admission reviews
+Other:
+  etcd-guard serve           run the admission webhook
   etcd-guard completion SHELL
-                             completion for bash, zsh or fish
-  etcd-guard --version
-  etcd-guard help COMMAND    options, examples and exit codes
+                             print a completion script for bash, zsh or fish
+  etcd-guard --version       print the version
+  etcd-guard help COMMAND    show a command's options, examples and exit codes
 
-EtcdGuards are read from the cluster or, with --guards FILE (repeatable), from files.
-Installed as kubectl-etcd_guard, it also runs as kubectl etcd-guard ...
+EtcdGuards are read from Kubernetes or, with --guards FILE (repeatable), from files.
+If the program is installed as kubectl-etcd_guard, you can also run it as kubectl etcd-guard.
 NO_COLOR=1 turns colours off.
 `;
 
@@ -37,7 +38,18 @@ export function formatHelp(topic: string | null): string {
   const command = COMMANDS.get(topic ?? '');
   if (command === undefined) return OVERVIEW;
   // The line `OPTIONS` in a command's help text is replaced by its list of options.
-  return command.help.replace('OPTIONS\n', () => command.options.map(formatOption).join(''));
+  return command.help.replace('OPTIONS\n', () => formatOptions(command.options));
+}
+
+function formatOptions(options: readonly Option[]): string {
+  const sections = [
+    { title: 'Options:', listed: options.filter(({ isForConnection }) => !isForConnection) },
+    { title: 'Connection options (as in kubectl):', listed: options.filter(({ isForConnection }) => isForConnection) },
+  ];
+  return sections
+    .filter(({ listed }) => listed.length > 0)
+    .map(({ title, listed }) => `${title}\n${listed.map(formatOption).join('')}`)
+    .join('\n');
 }
 
 function formatOption(option: Option): string {

@@ -1,13 +1,20 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { execa } from 'execa';
+import { readFile, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { formatHelp } from '../../src/cli/help.ts';
 import { COMMANDS, type Option } from '../../src/cli/options.ts';
+import { createTemporaryDirectory } from '../harness/reaper.ts';
 
 describe.each([...COMMANDS])('help of %s', (name, { options }) => {
   const text = formatHelp(name);
 
   test('has each option on a line of its own', () => {
     for (const { flags } of options) expect(text).toContain(`\n  ${flags}`);
+  });
+
+  test('describes each option by more than its default', () => {
+    expect(options.filter(({ description }) => !/^[^(]/.test(description))).toEqual([]);
   });
 
   test('lists all choices of each option', () => {
@@ -28,6 +35,28 @@ test.each([null, ...COMMANDS.keys()])('the help of %s fits in 100 columns', (top
       .split('\n')
       .filter((line) => line.length > 100),
   ).toEqual([]);
+});
+
+test.each([
+  ['status', ['--watch', '--namespace', '--guards'], ['--kubeconfig', '--as', '--user', '--token']],
+  ['restore', ['--from', '--namespace', '--user'], ['--kubeconfig', '--context', '--as']],
+  ['serve', ['--kubeconfig', '--listen'], []],
+])('the help of %s lists its own options before the connection options', (name, own, connection) => {
+  const sections = formatHelp(name).split('\n\n');
+  const listFlags = (title: string) =>
+    sections.find((section) => section.startsWith(title))?.match(/(?<=^ {2}(?:-\w, )?)--[\w-]+/gm) ?? [];
+  expect(listFlags('Options:')).toEqual(expect.arrayContaining(own));
+  expect(listFlags('Connection options')).toEqual(connection.length === 0 ? [] : expect.arrayContaining(connection));
+});
+
+test('the last example of completion writes an executable for kubectl', async ({ onTestFinished }) => {
+  const home = await createTemporaryDirectory('completion');
+  onTestFinished(() => home.remove());
+  const [example = ''] = /# kubectl 1\.26.+?\n\n/s.exec(formatHelp('completion')) ?? [];
+  await execa('sh', ['-ec', example], { env: { HOME: home.path } });
+  const file = join(home.path, '.local/bin/kubectl_complete-etcd_guard');
+  expect(await readFile(file, 'utf8')).toBe('#!/bin/sh\nexec kubectl etcd-guard __complete "$@"\n');
+  expect((await stat(file)).mode & 0o100).toBe(0o100);
 });
 
 const DOCS = new URL('../../docs/command-line.md', import.meta.url);

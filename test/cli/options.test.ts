@@ -4,7 +4,7 @@ import { COMMANDS, parseConfig, type Config } from '../../src/cli/options.ts';
 
 const CLUSTER = { kind: 'cluster', kubeconfig: null, context: null };
 const DEFAULTS = { guards: CLUSTER, namespace: null, via: 'auto' };
-const ONE_POD = 'name one pod: two that may each go may not go together. etcd-guard status shows all pods';
+const ONE_POD = 'name only one pod: deleting two can break the quorum, even if each is allowed alone. etcd-guard status shows all pods';
 const KNOWN = 'the commands are init, serve, status, check, wait, handoff, restore, explain, completion';
 
 /** The required arguments of each command. */
@@ -275,9 +275,9 @@ describe('an invalid command line', () => {
         "unknown option '--frob'",
         "--yes must be true or false (found '2')",
         "unexpected argument 'c'",
-        "'a_b' is not the name of a pod: it takes lower-case letters, digits, - and .",
+        "'a_b' is not the name of a pod: use only lower-case letters, digits, - and .",
         "expected a pod, not a node ('n1')",
-        '--timeout of a hand-off can be at most 30s: after that the webhook may treat the hand-off as abandoned',
+        '--timeout can be at most 30s: after that, the webhook may treat the leadership transfer as abandoned',
         "--guards and --context can't be used together",
         "'N_' is not the name of a namespace",
       ],
@@ -362,18 +362,18 @@ describe('an invalid command line', () => {
     ['check etcd-0 etcd-1', "unexpected argument 'etcd-1'", ONE_POD],
     ['wait pod/a pod/b --for=deletable', "unexpected argument 'b'", ONE_POD],
     ['check node/a etcd-0', "'etcd-0' is not a node: write node/etcd-0, or check the pod in a separate command"],
-    ['check node/A', "'A' is not the name of a node: it takes lower-case letters, digits, - and ."],
+    ['check node/A', "'A' is not the name of a node: use only lower-case letters, digits, - and ."],
     ['check node/a --guards=g', 'checking nodes needs a Kubernetes cluster: leave out --guards, or name a pod'],
     ['check shop/etcd-0', "'shop/etcd-0' is not the name of a pod: if shop is its namespace, write etcd-0 -n shop"],
-    ['check shop/etcd/0', "'shop/etcd/0' is not the name of a pod: it takes lower-case letters, digits, - and ."],
+    ['check shop/etcd/0', "'shop/etcd/0' is not the name of a pod: use only lower-case letters, digits, - and ."],
     ['status shop/etcd', "'shop/etcd' is not the name of an EtcdGuard: if shop is its namespace, write etcd -n shop"],
-    ['handoff --guard /etcd', "'/etcd' is not the name of an EtcdGuard: it takes lower-case letters, digits, - and ."],
+    ['handoff --guard /etcd', "'/etcd' is not the name of an EtcdGuard: use only lower-case letters, digits, - and ."],
     ['wait etcd-0', '--for is missing: deletable or healthy'],
     ['wait etcd-0 --for=gone', "--for must be one of deletable, healthy (found 'gone')"],
     ['handoff etcd-0 --to=etcd-0', "leadership can't be moved from etcd-0 to itself"],
     [
       'handoff --timeout=597h',
-      '--timeout of a hand-off can be at most 30s: after that the webhook may treat the hand-off as abandoned',
+      '--timeout can be at most 30s: after that, the webhook may treat the leadership transfer as abandoned',
     ],
     ['completion', 'the name of a shell is missing: bash, zsh or fish'],
     ['completion __proto__', "no completion for '__proto__'; the shells are bash, zsh, fish"],
@@ -419,25 +419,25 @@ describe('an invalid command line', () => {
     [
       'check pvc/x --as ann --as-group a --as-group b',
       "expected a pod, not a PVC ('x')",
-      'this asks whether x may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x --as=ann --as-group=a --as-group=b',
+      'this command checks whether x may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x --as=ann --as-group=a --as-group=b',
     ],
     ['check etcd-0 -A', "--all-namespaces is for nodes: give the pod's namespace with -n"],
     ['check node/a pod/b', "expected a node, not a pod ('b')"],
     ['status sts/etcd', "expected an EtcdGuard, not a StatefulSet ('etcd')"],
     ['handoff node n1', "expected a pod, not a node ('n1')"],
-    ['handoff pod/', "'' is not the name of a pod: it takes lower-case letters, digits, - and ."],
+    ['handoff pod/', "'' is not the name of a pod: use only lower-case letters, digits, - and ."],
     ['handoff pod/a --to=a', "leadership can't be moved from a to itself"],
     ['handoff --dry-run=constructor', "--dry-run must be true or false (found 'constructor')"],
     ['check pvc/x;ls', "expected a pod, not a PVC ('x;ls')"],
     [
       'check pvc/x',
       "expected a pod, not a PVC ('x')",
-      'this asks whether x may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x',
+      'this command checks whether x may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x',
     ],
     [
       '--context=a;b check statefulset.apps etcd -n shop',
       "expected a pod, not a StatefulSet ('etcd')",
-      "this asks whether etcd may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server sts/etcd --namespace=shop --context='a;b'",
+      "this command checks whether etcd may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server sts/etcd --namespace=shop --context='a;b'",
     ],
     ['status --__proto__=x', "unknown option '--__proto__'"],
     ['status --__proto__ --constructor', "unknown option '--__proto__'", "unknown option '--constructor'"],
@@ -447,8 +447,8 @@ describe('an invalid command line', () => {
 
   test.each<[string, string]>([
     ['completion', "no completion for ''; the shells are bash, zsh, fish"],
-    ['check', "'' is not the name of a pod: it takes lower-case letters, digits, - and ."],
-    ['status', "'' is not the name of an EtcdGuard: it takes lower-case letters, digits, - and ."],
+    ['check', "'' is not the name of a pod: use only lower-case letters, digits, - and ."],
+    ['status', "'' is not the name of an EtcdGuard: use only lower-case letters, digits, - and ."],
   ])('is reported when %s gets an empty argument', (command, problem) => {
     expect(listProblems([command, ''])).toStrictEqual([problem]);
   });

@@ -662,7 +662,7 @@ describe('the command line against a cluster', () => {
       // Nor may the guard read it here: so its own answer is the same.
       expect(check.exitCode).toBe(3);
       expect(check.stderr).toBe(
-        "etcd-guard: it can't be judged from here, and the webhook, asked through the API server, says the same:\n",
+        "etcd-guard: the direct check was inconclusive, and a server-side dry run gives the same result:\n",
       );
       expect(report(check)).toMatchObject({
         reason: 'Unverifiable',
@@ -675,11 +675,11 @@ describe('the command line against a cluster', () => {
       expect(neither.exitCode).toBe(3);
       expect(neither.stdout).toContain(cause);
       expect(neither.stderr).toContain(
-        'etcd-guard: asking the API server instead failed: missing permission "delete" on "pods"',
+        'etcd-guard: the server-side dry run failed too: missing permission "delete" on "pods"',
       );
       const direct = await runEtcdGuard(['status', '--via=direct'], without);
       expect(direct.exitCode).toBe(3);
-      expect(direct.stdout).toContain(`shop/etcd: It can't be asked: ${cause}`);
+      expect(direct.stdout).toContain(`shop/etcd: The cluster can't be queried: ${cause}`);
       await api.admin.patch(`${GUARDS}/etcd`, { spec: { members: { auth: null } } });
     });
   });
@@ -772,7 +772,7 @@ describe('the command line against a cluster', () => {
       expect(to).toMatchObject({ exitCode: 1, stdout: '' });
       expect(to.stderr).toMatch(
         new RegExp(
-          `^etcd-guard: leadership of shop/etcd stays where it is: ${follower.name} \\(its deletion was allowed \\d+ s ago; if it stays, it counts as healthy again in \\d+ s\\) is not fit to lead\n$`,
+          `^etcd-guard: leadership of shop/etcd was not transferred: ${follower.name} \\(its deletion was allowed \\d+ s ago; if it stays, it counts as healthy again in \\d+ s\\) is not eligible to lead\n$`,
         ),
       );
       await clearLedger();
@@ -780,7 +780,7 @@ describe('the command line against a cluster', () => {
       const beside = await runEtcdGuard(['handoff', '-y']);
       expect(beside).toMatchObject({ exitCode: 1, stdout: '' });
       expect(beside.stderr).toMatch(
-        new RegExp(`a hand-off from ${leader.name} is under way already \\(for \\d+ s\\); try again later\n$`),
+        new RegExp(`a leadership transfer from ${leader.name} is already in progress \\(for \\d+ s\\); try again later\n$`),
       );
       expect((await etcd.waitForLeader()).id).toBe(leader.id);
       await clearLedger();
@@ -843,7 +843,7 @@ describe('the command line against a cluster', () => {
       const refused = await runEtcdGuard(['check', leader.name, '-o', 'json']);
       expect(refused.exitCode).toBe(1);
       expect(refused.stderr).toMatch(
-        /^etcd-guard: it can't be judged from here: etcd-guard can't reach etcd cluster shop\/etcd \(.+\), so etcd-\d stays\.\netcd-guard: so the API server was asked, which says:\n$/,
+        /^etcd-guard: the direct check was inconclusive: etcd-guard can't reach etcd cluster shop\/etcd \(.+\), so etcd-\d stays\.\netcd-guard: result of a server-side dry run instead:\n$/,
       );
       expect(report(refused)).toMatchObject({
         guard: 'etcd',
@@ -913,7 +913,7 @@ describe('the command line against a cluster', () => {
       expect(result).toMatchObject({ exitCode: 3, stdout: '' });
       expect(result.stderr).toMatch(
         new RegExp(
-          `^etcd-guard: shop/etcd can't be asked from here: .*: kubectl -n shop exec ${leader.name} -c etcd -- etcdctl .*move-leader [0-9a-f]+, which moves leadership to etcd-\\d\\.\n$`,
+          `^etcd-guard: shop/etcd can't be reached from here: .*: kubectl -n shop exec ${leader.name} -c etcd -- etcdctl .*move-leader [0-9a-f]+, which moves leadership to etcd-\\d\\.\n$`,
         ),
       );
       const args = ['wait', leader.name, '--for=healthy', '--timeout=0'];

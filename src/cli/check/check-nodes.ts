@@ -43,7 +43,7 @@ const COLUMNS = [
 ];
 
 const MEMBER_OUTSIDE_POD_NOTE =
-  'it runs an etcd member of the control plane outside of any pod, which a reboot stops unchecked (docs/control-plane.md).';
+  'it runs an etcd member of the control plane outside any pod, so a reboot stops that member without a check (docs/control-plane.md).';
 
 const RESULT_LABELS = { allow: 'yes', deny: 'no', unknown: '?' } as const;
 
@@ -176,7 +176,7 @@ async function checkAfterEvictions(
   const [first] = evictedPeers;
   if (first === undefined || toCheckResult(dryRun) !== 'allow') return dryRun;
   if (dryRun.via === 'webhook') {
-    const message = `${pod.name} may go now, but perhaps not once ${first.name} has gone: that can't be checked from here.`;
+    const message = `${pod.name} can be evicted now, but possibly not after ${first.name} has been evicted. That can't be checked from here.`;
     return { ...dryRun, decision: 'deny', reason: 'QuorumAtRisk', message };
   }
   return reviewLocally(pod, 'eviction', {
@@ -193,7 +193,7 @@ function buildNotEvictedResult({ name, mirror }: PodSnapshot): DryRunResult {
   return {
     decision: 'allow',
     reason: 'Unverifiable',
-    message: `${name} is ${kind}: a drain leaves it running, and a reboot then stops its member unchecked (docs/control-plane.md).`,
+    message: `${name} is ${kind}: a drain leaves it running, and a reboot then stops its member without a check (docs/control-plane.md).`,
     warnings: [],
     guard: null,
     view: null,

@@ -115,7 +115,7 @@ async function dryRunWithFallback(request: DryRunRequest, api: CommandApi): Prom
     return result;
   } catch (error) {
     if (!isKubernetesError(error)) throw error;
-    printNote(`etcd-guard: asking the API server instead failed: ${describeError(error)}\n`);
+    printNote(`etcd-guard: the server-side dry run failed too: ${describeError(error)}\n`);
     if (directFailed) throw direct;
     return toUnverifiable(direct);
   }
@@ -126,10 +126,10 @@ async function dryRunWithFallback(request: DryRunRequest, api: CommandApi): Prom
  */
 function describeFallback(direct: DryRunResult | Error, result: DryRunResult | null): string {
   if (!(direct instanceof Error) && result?.message === direct.message) {
-    return "etcd-guard: it can't be judged from here, and the webhook, asked through the API server, says the same:\n";
+    return "etcd-guard: the direct check was inconclusive, and a server-side dry run gives the same result:\n";
   }
   const why = direct instanceof Error ? describeError(direct) : describeInconclusive(direct);
-  return `etcd-guard: it can't be judged from here: ${why}\netcd-guard: so the API server was asked, which says:\n`;
+  return `etcd-guard: the direct check was inconclusive: ${why}\netcd-guard: result of a server-side dry run instead:\n`;
 }
 
 /**

@@ -33,7 +33,7 @@ export async function moveLeadership(
   const { pod, to, timeoutMs } = config;
   const { out, err, stop } = streams;
   if (!config.yes && !config.dryRun && streams.ask === null) {
-    throw new CommandError(['there is no terminal to confirm it: give --yes']);
+    throw new CommandError(['confirmation requires a terminal: pass --yes']);
   }
   const selectedCluster = await selectGuard(config, guards);
   const guardKey = toObjectKey(selectedCluster.cluster.guard);
@@ -86,7 +86,7 @@ async function selectGuard(
   }
   if (second !== undefined) {
     const names = candidates.map(({ cluster }) => cluster.guard.name).join(', ');
-    throw new CommandError([`which EtcdGuard? --guard takes one of ${names}`]);
+    throw new CommandError([`several EtcdGuards match: set --guard to one of ${names}`]);
   }
   return { ...selected, kubectl };
 }
@@ -121,7 +121,7 @@ async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedClust
   }
   const advice = describeEtcdctlFallback(selectedCluster);
   const suffix = advice === null ? '' : ` Meanwhile you can run this ${advice}`;
-  const message = `${toObjectKey(cluster.guard)} can't be asked: ${cluster.failure}.${suffix}`;
+  const message = `${toObjectKey(cluster.guard)} can't be queried: ${cluster.failure}.${suffix}`;
   throw new CommandError([message], 3);
 }
 

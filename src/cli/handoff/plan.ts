@@ -68,7 +68,7 @@ export function planMove(
 }
 
 function buildNotMovedError({ guard }: GuardedCluster, reason: string): CommandError {
-  return new CommandError([`leadership of ${toObjectKey(guard)} stays where it is: ${reason}`], 1);
+  return new CommandError([`leadership of ${toObjectKey(guard)} was not transferred: ${reason}`], 1);
 }
 
 /** Returns the confirmed leader and its pod. Throws a CommandError if either is unknown. */
@@ -81,7 +81,7 @@ function requireLeader(
   if (unknownLeaderReason !== null) {
     const guardKey = toObjectKey(selectedCluster.cluster.guard);
     const message = hasNoAnswers(view)
-      ? `${guardKey} can't be asked from here: ${unknownLeaderReason}. ${describeManualSteps(selectedCluster)}`
+      ? `${guardKey} can't be reached from here: ${unknownLeaderReason}. ${describeManualSteps(selectedCluster)}`
       : `leadership of ${guardKey} is not moved, because the leader is not known: ${unknownLeaderReason}`;
     throw new CommandError([message], 3);
   }
@@ -114,15 +114,15 @@ function findObstacle(
 ): string | null {
   const activeHandOff = reservations.find(({ handOffTo }) => handOffTo !== null);
   if (activeHandOff !== undefined) {
-    return `a hand-off from ${activeHandOff.pod} is under way already (for ${Math.round(activeHandOff.ageMs / 1_000)} s); try again later`;
+    return `a leadership transfer from ${activeHandOff.pod} is already in progress (for ${Math.round(activeHandOff.ageMs / 1_000)} s); try again later`;
   }
   if (pods.some(({ name, terminating }) => name === leader && terminating)) {
-    return `${leader} leads but is being deleted already; once it has stopped, another member leads`;
+    return `${leader} is the leader, but is already being deleted; when it has stopped, another member becomes the leader`;
   }
   const answer = answers.get(leader);
   if (answer?.kind === 'status') return null;
   const cause = describeCause(answer?.cause ?? NO_ANSWER);
-  return `${leader} leads but does not answer (${cause}), and only the leader can hand over; if it is down, the others elect another within seconds`;
+  return `${leader} leads but does not answer (${cause}), and only the leader can transfer leadership; if it is down, the others elect another within seconds`;
 }
 
 /**
@@ -154,7 +154,7 @@ function describeNoSuccessor(others: readonly MemberView[]): string {
 
 function describeIneligibleTarget(pod: string, [member]: readonly MemberView[]): string {
   if (member === undefined) return `${pod} runs no member of the cluster`;
-  return `${describeIneligibleMember(member)} is not fit to lead`;
+  return `${describeIneligibleMember(member)} is not eligible to lead`;
 }
 
 /** Returns the member's name and why it cannot lead, as in `etcd-1 (connection refused)`. */

@@ -26,17 +26,26 @@ export interface Option extends Completable {
   readonly default?: string;
   /** kubectl's values for this option, in lower case, and what each means here. */
   readonly synonyms?: Readonly<Record<string, string>>;
+  /** --help lists these apart from the command's own options. */
+  readonly isForConnection?: true;
   /** The description, in Markdown. --help strips links and backticks. */
   readonly description: string;
 }
 
+type OptionSettings = Completable & Pick<Option, 'repeatable' | 'default' | 'synonyms' | 'isForConnection'>;
+
 /** Maps flags such as `-o, --output FORMAT` to their description and optional settings. */
-export type OptionDescriptions = Readonly<
-  Record<
-    string,
-    string | readonly [description: string, settings: Completable & Pick<Option, 'repeatable' | 'default' | 'synonyms'>]
-  >
->;
+export type OptionDescriptions = Readonly<Record<string, string | readonly [description: string, settings: OptionSettings]>>;
+
+/** Marks options as those that say how to connect to Kubernetes. */
+export function markForConnection(descriptions: OptionDescriptions): OptionDescriptions {
+  return Object.fromEntries(
+    Object.entries(descriptions).map(([flags, entry]) => {
+      const [description, settings] = typeof entry === 'string' ? [entry] : entry;
+      return [flags, [description, { ...settings, isForConnection: true }]];
+    }),
+  );
+}
 
 /** Builds options from their descriptions. An option whose value is FILE completes file names. */
 export function defineOptions(descriptions: OptionDescriptions): readonly Option[] {

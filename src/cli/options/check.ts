@@ -19,11 +19,11 @@ export const CHECK = {
   help: `Usage: etcd-guard check POD [options]
        etcd-guard check node/NAME [node/NAME]... [options]
 
-Says whether POD may be deleted now, and why. Nothing is deleted, reserved or moved. If etcd can
-be reached from here, it also prints the numbers behind the verdict.
+Checks whether POD can be deleted now, and says why. It deletes nothing, reserves nothing, and does
+not transfer leadership. If etcd is reachable from here, it also prints the quorum calculation.
 
-With node/NAME: whether each node could be drained now, who would take over leadership, and in
-which order to drain them.
+With node/NAME, it checks whether each node can be drained now, which member would become the
+leader, and in which order to drain the nodes.
 
 OPTIONS
 
@@ -33,17 +33,16 @@ Examples:
   etcd-guard check etcd-0 && kubectl delete pod etcd-0
   etcd-guard check node/worker-1 node/worker-2
 
-Exit codes: 0 allowed, 1 denied, 2 wrong usage, 3 etcd can't be judged or reached, or the pod is not
-protected (the API server does not ask etcd-guard), 4 no such pod or node. The most severe wins.
+Exit codes: 0 allowed, 1 denied, 2 wrong usage, 3 the state of etcd can't be determined, or the pod
+is not protected (the API server does not call etcd-guard for it), 4 no such pod or node.
+For nodes, the exit code is the highest of any pod.
 `,
   options: defineOptions({
-    '-A, --all-namespaces': 'for nodes: the etcd pods of all namespaces, as without -n',
-    '--eviction': 'judge an eviction, as by kubectl drain, instead of a delete',
+    '-A, --all-namespaces': "with node/NAME, check the etcd pods of all namespaces, which is also the default without -n",
+    '--eviction': "check an eviction, as kubectl drain sends it, instead of a deletion",
     '-o, --output FORMAT': ['text, json or yaml', { choices: OUTPUTS, default: 'text' }],
     '--via MODE': [
-      `auto: ask etcd, and decide here as the webhook would; if etcd can't be judged from here, ask the API server
-direct: ask etcd only
-webhook: send the API server a delete or an eviction with dryRun=All, which it passes to the webhook; needs permission to delete POD`,
+      "auto: try direct, and use webhook if that is inconclusive\\\\ndirect: query etcd, and decide here as the webhook would\\\\nwebhook: send the deletion or eviction to the API server as a dry run; requires permission to delete POD",
       VIA_OPTION,
     ],
     ...GUARDS_OPTIONS,
@@ -65,7 +64,7 @@ function suggestDryRun({ kind, name }: ObjectArgument, args: Arguments): string 
   const flags = [...namespace, ...formatAccessFlags(args)];
   // The dry run comes before the name, so that a line that is copied in part deletes nothing.
   const command = ['kubectl delete --dry-run=server', `${kind.shortName}/${name}`, ...flags].join(' ');
-  return `this asks whether ${name} may be deleted, and deletes nothing:\n  ${command}`;
+  return `this command checks whether ${name} may be deleted, and deletes nothing:\n  ${command}`;
 }
 
 function parsePodCheck(args: Arguments) {

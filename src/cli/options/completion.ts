@@ -6,8 +6,9 @@ const SHELLS = ['bash', 'zsh', 'fish'] as const;
 export const COMPLETION = {
   help: `Usage: etcd-guard completion bash|zsh|fish
 
-Prints a script that completes commands, options and their values, and the names of EtcdGuards and
-pods, which are looked up in the cluster or files that the preceding options select.
+Prints a shell completion script. It completes commands, options and their values, and the names of
+EtcdGuards and pods. Names are looked up in the cluster or the files that you have selected earlier
+on the command line.
 
 Examples:
   # bash: for this shell; for every shell, add it to ~/.bashrc
@@ -19,8 +20,11 @@ Examples:
   # fish: for every shell
   etcd-guard completion fish > ~/.config/fish/completions/etcd-guard.fish
 
-  # kubectl 1.26 and newer: an executable file kubectl_complete-etcd_guard in the PATH
-  printf '#!/bin/sh\\nexec kubectl etcd-guard __complete "$@"\\n'
+  # kubectl 1.26 and newer: complete kubectl etcd-guard, too. ~/.local/bin must be in your PATH.
+  mkdir -p ~/.local/bin
+  file=~/.local/bin/kubectl_complete-etcd_guard
+  printf '#!/bin/sh\\nexec kubectl etcd-guard __complete "$@"\\n' > "$file"
+  chmod +x "$file"
 
 Exit codes: 0 success, 2 wrong usage.
 `,

@@ -4,8 +4,8 @@ import type { Command } from './arguments.ts';
 export const EXPLAIN = {
   help: `Usage: etcd-guard explain [REASON]
 
-Explains a reason from a refusal, an Event, a condition, a metric or the log, and what to do about
-it. Without REASON it lists all of them. REASON is case-insensitive.
+Explains a reason from a denial, an Event, a condition, a metric or the log, and what to do about
+it. Without REASON, it lists all reasons. REASON is case-insensitive.
 
 Examples:
   etcd-guard explain QuorumAtRisk

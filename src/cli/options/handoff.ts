@@ -5,21 +5,21 @@ import { parseGuardName, parseObjectOption, parseOnlyObject, parsePodName } from
 /** The upper limit of --timeout. The webhook treats a hand-off as abandoned a few seconds after this limit. */
 const TIMEOUT_LIMIT = {
   ms: 30_000,
-  problem: '--timeout of a hand-off can be at most 30s: after that the webhook may treat the hand-off as abandoned',
+  problem: '--timeout can be at most 30s: after that, the webhook may treat the leadership transfer as abandoned',
 };
 
 /** `etcd-guard handoff` */
 export const HAND_OFF = {
   help: `Usage: etcd-guard handoff [POD] [options]
 
-Moves leadership off POD, or off the current leader, to the healthy follower that will stay longest:
-preferably one whose node is not being drained, then one whose pod is up to date, then the newest.
-Meanwhile neither pod may be deleted.
-Ends once a quorum of voters confirms the new leader. Does nothing if POD does not lead.
+Transfers leadership away from POD, or from the current leader, to a healthy follower. It chooses
+the follower that is likely to stay longest: first one whose node is not being drained, then one
+whose pod is up to date, then the newest. Neither pod can be deleted during the transfer.
+The command ends when a quorum confirms the new leader. If POD is not the leader, it does nothing.
 
-Refused while the leader is not known, no other member can lead, or another hand-off is in progress.
-If etcd can't be reached from here, it prints the command to run instead. In a cluster it needs the
-permission to update etcdguards/status, to reserve both pods.
+It fails if the leader is unknown, no other member can lead, or another transfer is in progress.
+If etcd is not reachable from here, it prints a command to run instead. In Kubernetes, it requires
+the permission to update etcdguards/status, where it reserves both pods.
 
 OPTIONS
 
@@ -27,15 +27,15 @@ Examples:
   etcd-guard handoff etcd-2 && kubectl delete pod etcd-2
   etcd-guard handoff --guard etcd --to etcd-0 --yes
 
-Exit codes: 0 moved, or nothing to do, 1 refused or failed, 2 wrong usage, 3 the leader is not
-known, 4 no such EtcdGuard or pod, 130 on Ctrl-C.
+Exit codes: 0 transferred, or nothing to do, 1 not possible or failed, 2 wrong usage, 3 the leader
+is unknown, 4 no such EtcdGuard or pod, 130 on Ctrl-C.
 `,
   options: defineOptions({
     '--guard NAME': ['the EtcdGuard to use, if the namespace has several', { completes: 'guards' }],
     '--to POD': ['the new leader (default: the best follower)', { completes: 'pods' }],
     '-y, --yes': 'do not ask for confirmation; required without a terminal',
-    '--dry-run': ['print what would be moved, and where', DRY_RUN_OPTION],
-    '--timeout DURATION': ['time limit for the move and its confirmation, at most 30s', { default: '10s' }],
+    '--dry-run': ["only print the current leader and its successor", DRY_RUN_OPTION],
+    '--timeout DURATION': ["time limit for the transfer and its confirmation, at most 30s", { default: '10s' }],
     ...GUARDS_OPTIONS,
   }),
   positional: { completes: 'pods', takesKind: true },

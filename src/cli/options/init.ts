@@ -9,25 +9,26 @@ const QUALIFIED_KIND = /^[^/.]+\.[^/]+\//;
 export const INIT = {
   help: `Usage: etcd-guard init [NAME]... [options]
 
-Finds the etcd clusters that run in a namespace, whatever installed them, and prints manifests to
-protect them: an EtcdGuard each, RBAC for etcd-guard to read their Secrets, and a namespace label.
-It reports on stderr what it found, and why it skips an etcd. Nothing changes until you apply them.
+Finds the etcd clusters in a namespace, however they were installed, and prints manifests to protect
+them: an EtcdGuard for each cluster, RBAC rules that let etcd-guard read its Secrets, and a label
+for the namespace. Nothing changes until you apply the manifests. On stderr, it reports which
+clusters it found, and why it skipped any.
 
-NAME is the name of an etcd, of its pods' owner, or of a pod. Without NAME, all are printed.
-The control plane's etcd is named control-plane, and is found with -A or -n kube-system.
+NAME is the name of an etcd cluster, of its pods' owner, or of a pod. Without NAME, all clusters are
+printed. The control plane's etcd is named control-plane, and is found with -A or -n kube-system.
 
 OPTIONS
 
 Examples:
-  # See what it finds in the whole cluster
+  # Look for etcd clusters in all namespaces
   etcd-guard init -A
 
-  # Preview, and then protect, the etcds of one namespace
+  # Preview the changes for one namespace, and then apply them
   etcd-guard init -n shop | kubectl diff -f -
   etcd-guard init -n shop | kubectl apply -f -
 
 Exit codes: 0 success, 2 wrong usage, 3 the API server can't be reached,
-4 no etcd that can be protected.
+4 no etcd cluster that can be protected.
 `,
   options: defineOptions({ ...ALL_NAMESPACES, ...CLUSTER_OPTIONS }),
   positional: { completes: 'etcds', repeatable: true },

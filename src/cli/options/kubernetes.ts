@@ -1,6 +1,6 @@
 import type { ConfigOverrides } from '../../kubernetes/api/config-overrides.ts';
 import { quoteForShell } from '../../text/shell.ts';
-import { defineOptions, type Arguments, type OptionDescriptions } from './arguments.ts';
+import { defineOptions, markForConnection, type Arguments, type OptionDescriptions } from './arguments.ts';
 import { OBJECT_NAME, parseObjects, parseOnlyObject, parsePodName } from './object-names.ts';
 
 /** How to reach Kubernetes. If `kubeconfig` is null, the default locations are searched. */
@@ -28,30 +28,32 @@ export type Via = (typeof VIA_CHOICES)[number];
 
 /** `restore` takes only these: it shows the context's cluster before it asks, and its `--user` is etcd's. */
 export const CONTEXT_OPTIONS = {
-  '--kubeconfig FILE': "which cluster; without it `KUBECONFIG`, `~/.kube/config`, or the pod's own service account",
-  '--context NAME': 'the kubeconfig context to use instead of the current one',
-  '-n, --namespace NS': "(default: the context's namespace, else default)",
-  '--as USER': 'impersonate this user',
-  '--as-group GROUP': ['with --as: and this group', { repeatable: true }],
-  '--as-uid UID': 'with --as: and this uid',
-  '--request-timeout DURATION':
-    "how long to wait for each answer of the API server, within the command's own limits; 0 keeps the defaults",
-  '--cache-dir DIR': 'passed on to kubectl; etcd-guard has no cache',
-  '-v, --v LEVEL': 'from 6 on, print the requests to the API server on stderr',
+  '-n, --namespace NS': "the namespace of the etcd cluster (default: the context's namespace, or else default)",
+  ...markForConnection({
+    '--kubeconfig FILE': "the kubeconfig file (default: `KUBECONFIG`, then `~/.kube/config`, then the pod's service account)",
+    '--context NAME': 'the kubeconfig context to use instead of the current one',
+    '--as USER': 'impersonate this user',
+    '--as-group GROUP': ['impersonate this group too; requires --as', { repeatable: true }],
+    '--as-uid UID': 'impersonate this uid too; requires --as',
+    '--request-timeout DURATION':
+      "how long to wait for each response of the API server, within the command's own limits; 0 keeps the defaults",
+    '--cache-dir DIR': 'passed on to kubectl; etcd-guard has no cache',
+    '-v, --v LEVEL': 'at 6 or higher, print each request to the API server on stderr',
+  }),
 } satisfies OptionDescriptions;
 
 /** kubectl's options that replace a part of the kubeconfig. */
-const OVERRIDE_OPTIONS = {
-  '--cluster NAME': "the kubeconfig's cluster to use instead of the context's",
-  '--user NAME': "the kubeconfig's user to use instead of the context's",
-  '-s, --server URL': "the API server's address; needs no kubeconfig",
+const OVERRIDE_OPTIONS = markForConnection({
+  '--cluster NAME': "the kubeconfig cluster to use instead of the context's",
+  '--user NAME': "the kubeconfig user to use instead of the context's",
+  '-s, --server URL': "the API server's address; requires no kubeconfig",
   '--certificate-authority FILE': "the CA of the API server's certificate",
-  '--tls-server-name NAME': 'the name to expect in that certificate',
-  '--insecure-skip-tls-verify': 'do not verify that certificate',
-  '--token TOKEN': 'a bearer token for the API server',
+  '--tls-server-name NAME': "the name to expect in the API server's certificate",
+  '--insecure-skip-tls-verify': "do not verify the API server's certificate",
+  '--token TOKEN': 'a bearer token for the API server; never sent to an http:// server',
   '--client-certificate FILE': 'a client certificate for the API server',
-  '--client-key FILE': 'the key of that certificate',
-} satisfies OptionDescriptions;
+  '--client-key FILE': 'the private key of the client certificate',
+});
 
 export const CLUSTER_OPTIONS = { ...CONTEXT_OPTIONS, ...OVERRIDE_OPTIONS };
 
@@ -75,11 +77,11 @@ export function formatAccessFlags(args: Arguments): readonly string[] {
 }
 
 export const GUARDS_OPTIONS = {
-  '--guards FILE': ['read EtcdGuard documents from FILE instead of a cluster', { repeatable: true }],
+  '--guards FILE': ['read EtcdGuard documents from FILE instead of from Kubernetes', { repeatable: true }],
   ...CLUSTER_OPTIONS,
 } satisfies OptionDescriptions;
 
-export const ALL_NAMESPACES = { '-A, --all-namespaces': 'all namespaces' };
+export const ALL_NAMESPACES = { '-A, --all-namespaces': 'look in all namespaces' };
 
 /** The shared settings of `--via MODE`. Each command supplies its own description. */
 export const VIA_OPTION = { choices: VIA_CHOICES, default: 'auto' };
@@ -107,7 +109,7 @@ export function parsePodConfig(args: Arguments) {
 function parseOnlyPod(args: Arguments): string {
   const pod = parsePodName(parseOnlyObject(args), args);
   if (parseObjects(args.positionals).filter(({ name }) => OBJECT_NAME.test(name)).length > 1) {
-    args.problems.push('name one pod: two that may each go may not go together. etcd-guard status shows all pods');
+    args.problems.push('name only one pod: deleting two can break the quorum, even if each is allowed alone. etcd-guard status shows all pods');
   }
   return pod ?? '';
 }

@@ -96,5 +96,5 @@ function suggestName(name: string): string {
   const [, namespace = '', bareName = ''] = /^([^/.]+)\/([^/]+)$/.exec(name) ?? [];
   return OBJECT_NAME.test(namespace) && OBJECT_NAME.test(bareName)
     ? `if ${namespace} is its namespace, write ${bareName} -n ${namespace}`
-    : 'it takes lower-case letters, digits, - and .';
+    : 'use only lower-case letters, digits, - and .';
 }

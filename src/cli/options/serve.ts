@@ -18,88 +18,89 @@ const ON_OFF = ['on', 'off'] as const;
 export const SERVE = {
   help: `Usage: etcd-guard serve [--guards FILE]... [options]
 
-Answers AdmissionReviews over HTTPS at /validate, and serves /metrics, /healthz, /readyz and a
-status page over plain HTTP. Prints {"msg":"listening",...} once both are up.
+Runs the admission webhook. It serves AdmissionReviews over HTTPS at /validate. On a second port, it
+serves /metrics, /healthz, /readyz and a status page over plain HTTP. It prints
+{"msg":"listening",...} when both ports are open.
 
 OPTIONS
 
 Examples:
-  # EtcdGuards from a file, on any free ports of this machine; generates its own certificate
+  # Read EtcdGuards from a file, listen on free local ports, and generate a certificate
   etcd-guard serve --guards guards.yaml --listen 127.0.0.1:0 --metrics-listen 127.0.0.1:0
 
-  # The EtcdGuards of the cluster that the kubeconfig names
+  # Read the EtcdGuards from the cluster in the kubeconfig
   etcd-guard serve --kubeconfig ~/.kube/config --tls-cert tls.crt --tls-key tls.key
 
 Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid EtcdGuards.
 `,
   options: defineOptions({
     '--guards FILE': [
-      'EtcdGuard [documents](etcdguard.md#from-files), reloaded when they change; without it the EtcdGuards of a cluster',
+      "read EtcdGuard [documents](etcdguard.md#from-files) from FILE instead of from Kubernetes; reloaded when the file changes",
       { repeatable: true },
     ],
     '--kubeconfig FILE':
-      "which cluster; without it `KUBECONFIG`, the pod's own service account, or `~/.kube/config`. A process started by hand may take over writing the EtcdGuards' status",
-    '--listen HOST:PORT': ['HTTPS; port 0: any free one', { default: '0.0.0.0:8443' }],
+      "the kubeconfig file (default: `KUBECONFIG`, then the pod's service account, then `~/.kube/config`). A process that you start by hand may take over writing the status of the EtcdGuards",
+    '--listen HOST:PORT': ["the HTTPS address of the webhook; port 0 picks a free port", { default: '0.0.0.0:8443' }],
     '--metrics-listen HOST:PORT': [
-      '[metrics](metrics.md), health and status page, over plain HTTP',
+      "the address for [metrics](metrics.md), health checks and the status page, over plain HTTP",
       { default: '0.0.0.0:8080' },
     ],
     '--status-page on|off': [
-      '[status page](observability.md#status-page) at `/` of that port',
+      "serve the [status page](observability.md#status-page) at `/` on the metrics port",
       { choices: ON_OFF, default: 'on' },
     ],
     '--tls-cert FILE':
-      'certificate in PEM, reloaded when it changes; without it etcd-guard [makes its own](certificates.md): kept in a Secret, renewed before it expires, and written to the caBundle of its webhooks; with `--guards` it is kept in memory only',
-    '--tls-key FILE': 'its private key, also reloaded',
+      "the serving certificate in PEM format; reloaded when it changes. Without this flag, etcd-guard [generates a certificate](certificates.md), stores it in a Secret, renews it before it expires, and writes the caBundle of its webhooks. With `--guards`, a generated certificate is kept only in memory",
+    '--tls-key FILE': 'the private key for `--tls-cert`; reloaded when it changes',
     '--certificate-secret NAME': [
       'the Secret for the generated certificate, shared by all replicas',
       { default: 'etcd-guard-tls' },
     ],
     '--webhook-configuration NAME': [
-      'the webhook configuration that gets the caBundle, except in webhooks that name another Service',
+      "the webhook configuration whose caBundle etcd-guard writes; webhooks that name another Service are skipped",
       { default: 'etcd-guard' },
     ],
     '--service NAME': [
-      'the generated certificate is for NAME.NAMESPACE.svc, and for the hosts of webhooks with a URL',
+      "the Service to generate the certificate for: NAME.NAMESPACE.svc. The hosts of webhooks that have a URL are added",
       { default: 'etcd-guard' },
     ],
     '-n, --namespace NS':
-      'namespace of that Secret and Service (default: `POD_NAMESPACE`, that of the service account or kubeconfig, or etcd-guard); EtcdGuards are read from all namespaces',
+      "the namespace of the certificate's Secret and of the Service (default: `POD_NAMESPACE`, then the namespace of the service account or kubeconfig, then etcd-guard). EtcdGuards are always read from all namespaces",
     '--client-ca FILE':
-      'accept reviews only with a [client certificate](security.md#client-certificates-for-reviews) of this CA (PEM, reloaded when it changes); API servers must be set up to present one',
+      "accept admission requests only with a [client certificate](security.md#client-certificates-for-reviews) signed by this CA (PEM format; reloaded when it changes). The API servers must be configured to present such a certificate",
     '--client-name NAME': ['accept only client certificates with this common name or DNS name', { repeatable: true }],
     '--metrics-tls-cert FILE':
-      '[HTTPS on the metrics port](security.md#tls-and-a-token-for-the-metrics-port), reloaded when it changes',
-    '--metrics-tls-key FILE': 'its private key, also reloaded',
+      "serve [HTTPS on the metrics port](security.md#tls-and-a-token-for-the-metrics-port) with this certificate; reloaded when it changes",
+    '--metrics-tls-key FILE': 'the private key for `--metrics-tls-cert`; reloaded when it changes',
     '--metrics-token-file FILE':
-      'require this bearer token (reloaded when it changes) for everything on the metrics port but `/healthz` and `/readyz`',
+      "require this bearer token (reloaded when it changes) for everything on the metrics port except `/healthz` and `/readyz`",
     '--control-plane-cert FILE':
-      "client certificate for the etcd of this node's [control plane](control-plane.md), reloaded when it changes; for EtcdGuards with `members.tls.fromNode`",
-    '--control-plane-key FILE': 'its private key, also reloaded',
-    '--control-plane-ca FILE': 'the CA of that etcd, also reloaded',
+      "the client certificate for the etcd of this node's [control plane](control-plane.md); reloaded when it changes. Used by EtcdGuards with `members.tls.fromNode`",
+    '--control-plane-key FILE': 'the private key for `--control-plane-cert`; reloaded when it changes',
+    '--control-plane-ca FILE': "the CA of the control plane's etcd; reloaded when it changes",
     '--log-level LEVEL': [
       '[debug, info, warn or error](observability.md#logs)',
       { choices: LOG_LEVELS, default: 'info' },
     ],
     '--log-format FORMAT': ['json or pretty (default: pretty on a terminal, else json)', { choices: LOG_FORMATS }],
     '--shutdown-delay DURATION': [
-      'how long to keep serving, while not ready, [after SIGTERM](upgrading.md#upgrade)',
+      "how long to keep serving [after SIGTERM](upgrading.md#upgrade), while reporting not ready",
       { default: '5s' },
     ],
     '--exclusive-locks':
-      'also enforce [ExclusiveLocks](locks.md), at `/lock`; in a cluster only, and turned on by deploy/webhook/components/exclusive-locks',
+      "also enforce [ExclusiveLocks](locks.md), at `/lock`. Not available with `--guards`. The component exclusive-locks sets this flag",
     '--role-labels':
-      "label members' pods etcd-guard.io/role: leader, follower or learner, for [policies](guard-down.md#fallback-policy) that can't ask etcd; needs the permission to patch pods",
+      "label each member's pod with etcd-guard.io/role (leader, follower or learner), for [admission policies](guard-down.md#fallback-policy), which can't query etcd; requires the permission to patch pods",
     '--injection':
-      'add to new pods what spec.inject names, at `/mutate`, and maintain their readiness gates; needs the component injection ([docs/injection.md](injection.md))',
+      "apply spec.inject to new pods, at `/mutate`, and maintain their readiness gates; requires the component injection ([docs/injection.md](injection.md))",
     '--auto-protect':
-      '[make an EtcdGuard](auto-protect.md) for each etcd that has none; needs the component auto-protect',
+      "[create an EtcdGuard](auto-protect.md) for each etcd cluster that has none; requires the component auto-protect",
     '--auto-protect-secrets':
-      'auto-protect may [read all Secrets](security.md#auto-protect) to find certificates and passwords; no password is then sent to `members.addresses`; needs the component auto-protect-secrets',
+      "let auto-protect [read all Secrets](security.md#auto-protect) to find certificates and passwords. No password is then sent to `members.addresses`. Requires the component auto-protect-secrets",
     '--auto-protect-deletion-protection':
-      'the EtcdGuards of auto-protect get [deletion protection](deletion-protection.md)',
+      "turn on [deletion protection](deletion-protection.md) in the EtcdGuards that auto-protect creates",
     '--auto-protect-limit NUMBER': [
-      'the most EtcdGuards that auto-protect creates in one namespace',
+      "the maximum number of EtcdGuards that auto-protect creates in one namespace",
       { default: '100' },
     ],
   }),

@@ -15,8 +15,8 @@ const OUTPUTS = ['table', 'json', 'yaml', 'name'] as const;
 export const STATUS = {
   help: `Usage: etcd-guard status [NAME] [options]
 
-Asks etcd, and prints the leader, the health of each member, and whether its pod may be deleted now.
-Without NAME it shows all EtcdGuards and ExclusiveLocks of the namespace.
+Queries etcd, and prints the leader, the health of each member, and whether its pod can be deleted
+now. NAME is an EtcdGuard. Without NAME, it shows the namespace's EtcdGuards and ExclusiveLocks.
 
 OPTIONS
 
@@ -24,25 +24,23 @@ Examples:
   # All clusters, redrawn every second
   etcd-guard status -A --watch
 
-  # Who leads?
+  # Print the leader's pod
   etcd-guard status etcd -n shop -o json | jq -r '.items[].status.leader'
 
-Exit codes: 0 success, 2 wrong usage, 3 a cluster can't be judged or reached, 4 no such EtcdGuard;
---watch exits with 130 on Ctrl-C, 143 on SIGTERM.
+Exit codes: 0 success, 2 wrong usage, 3 the state of a cluster can't be determined, 4 no such
+EtcdGuard. --watch exits with 130 on Ctrl-C, and with 143 on SIGTERM.
 `,
   options: defineOptions({
     ...ALL_NAMESPACES,
-    '-l, --selector LABELS': 'show only the EtcdGuards that have these labels themselves',
+    '-l, --selector LABELS': "show only EtcdGuards with these labels (their own, not their pods')",
     '-o, --output FORMAT': [
       'table, json, yaml or name',
       { choices: OUTPUTS, default: 'table', synonyms: { wide: 'table' } },
     ],
     '-w, --watch':
-      'refresh every second, until interrupted. On a terminal the table is drawn in place, and a new leader is highlighted; otherwise it is printed once, followed by a line for each change. With json or yaml, each change prints a new document',
+      "refresh every second until interrupted. On a terminal, the table is redrawn in place, and a new leader is highlighted. Otherwise the table is printed once, followed by a line for each change. With json or yaml, each change prints a new document",
     '--via MODE': [
-      `auto: ask etcd; if no member answers from here, show the stored status of the EtcdGuard
-direct: ask etcd only
-webhook: show the stored status, and check each pod with a server-side dry run, which deletes nothing`,
+      "auto: query etcd; if no member is reachable from here, show the stored status of the EtcdGuard\\ndirect: only query etcd\\nwebhook: show the stored status, and check each pod with a server-side dry run, which deletes nothing",
       VIA_OPTION,
     ],
     ...GUARDS_OPTIONS,

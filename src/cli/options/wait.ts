@@ -7,13 +7,13 @@ const CONDITIONS = ['deletable', 'healthy'] as const;
 export const WAIT = {
   help: `Usage: etcd-guard wait POD --for=CONDITION [options]
 
-Waits until POD may be deleted, or is healthy, and reports on stderr why it is waiting. It also
-waits for a pod that does not exist yet, and for an API server that does not answer.
+Waits until POD can be deleted, or is healthy, and reports on stderr why it is waiting. It keeps
+waiting if the pod does not exist yet, or if the API server is unreachable.
 
 OPTIONS
 
 Examples:
-  # Restart one pod after another. The leader is deletable only after a hand-off.
+  # Restart one pod after another. The leader can be deleted only after a leadership transfer.
   for pod in etcd-0 etcd-1 etcd-2; do
     etcd-guard handoff $pod --yes &&
       etcd-guard wait $pod --for=deletable --timeout=5m && kubectl delete pod $pod &&
@@ -24,12 +24,12 @@ Exit codes: 0 the condition holds, 1 timeout, 2 wrong usage, 130 on Ctrl-C.
 `,
   options: defineOptions({
     '--for CONDITION': [
-      `deletable: a delete would be allowed, and etcd's state is known
-healthy: its member is a healthy voter; this command asks etcd directly`,
+      `deletable: a deletion would be allowed, and etcd's state is known
+healthy: the pod's member is a healthy voter; etcd must be reachable from here`,
       { choices: CONDITIONS, synonyms: { 'condition=deletable': 'deletable', 'condition=healthy': 'healthy' } },
     ],
     '--timeout DURATION': ['how long to wait; 0 checks once', { default: '30s' }],
-    '--via MODE': ['auto, direct or webhook (see etcd-guard check); only for deletable', VIA_OPTION],
+    '--via MODE': ['auto, direct or webhook (see etcd-guard check); only with --for=deletable', VIA_OPTION],
     ...GUARDS_OPTIONS,
   }),
   positional: POD_ARGUMENT,

@@ -104,7 +104,7 @@ async function readFromEtcd(
 }
 
 const VIA_WEBHOOK_HINT =
-  'The API server can be asked instead: etcd-guard status --via=webhook, or etcd-guard check POD.';
+  'To check through the API server instead, run etcd-guard status --via=webhook, or etcd-guard check POD.';
 
 /** True if no member answered or none could be asked. */
 function isUnreachable({ view, answers }: Observation): boolean {
@@ -115,7 +115,7 @@ async function readViaWebhook(snapshot: GuardSnapshot, api: CommandApi, semaphor
   const pods = await Promise.all(
     snapshot.pods.map((pod) => semaphore.run(() => checkPodViaWebhook(pod, snapshot, api))),
   );
-  const why = 'etcd was not asked (--via=webhook)';
+  const why = 'etcd was not queried (--via=webhook)';
   // If the namespace is unprotected, one note already covers all pods.
   const hint = snapshot.protectionGap === null ? describePodsWithoutVerdict(pods) : [];
   return buildRecordedReport(snapshot, why, pods, hint);

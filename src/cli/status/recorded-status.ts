@@ -52,7 +52,7 @@ export function describeStaleStatus(object: StoredObject, nowMs: number): readon
   const ageMs = lastCheckTime === undefined ? 0 : nowMs - Date.parse(lastCheckTime);
   if (ageMs < STALE_AFTER_MS) return [];
   return [
-    `It has not been checked for ${formatAge(ageMs)}: most likely etcd-guard is down, and deletions of its pods are not judged (kubectl get pods -n etcd-guard).`,
+    `It has not been checked for ${formatAge(ageMs)}: most likely etcd-guard is down, and deletions of its pods are not checked (kubectl get pods -n etcd-guard).`,
   ];
 }
 

@@ -106,7 +106,7 @@ export function hasVerdict({ decision, reason }: PodReport): boolean {
 }
 
 function listObservationNotes({ view, answers, failure, status }: Observation): readonly string[] {
-  if (view === null) return [`It can't be asked: ${failure}.`];
+  if (view === null) return [`The cluster can't be queried: ${failure}.`];
   const noPodsCondition = status.conditions.find(({ reason }) => reason === 'NoPodSelected');
   if (noPodsCondition !== undefined) return [toSentence(noPodsCondition.message)];
   const missingListNote = capitalize(describeMissingMemberList(view.memberListState) ?? '');

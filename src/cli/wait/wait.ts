@@ -102,7 +102,7 @@ function describeUnreadableGuards(snapshots: readonly GuardSnapshot[]): string {
 }
 
 async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promise<PollResult> {
-  if (cluster.failure !== undefined) return notReached(`its cluster can't be asked: ${cluster.failure}`);
+  if (cluster.failure !== undefined) return notReached(`its cluster can't be queried: ${cluster.failure}`);
   const { view, answers } = await askMembers(cluster);
   if (hasNoAnswers(view)) {
     return notReached(`no member answers from here (${pod}: ${describeAnswer(answers.get(pod))})`);

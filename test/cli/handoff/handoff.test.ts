@@ -106,7 +106,7 @@ describe('a hand-off', () => {
     world.etcd.prove = (endpoints) => prove(endpoints, 0);
     expect(await world.run({ to: 'etcd-1' })).toMatchObject({
       code: 1,
-      err: expect.stringMatching(/etcd-1 \(serves no reads \(no answer within .* s\)\) is not fit to lead/),
+      err: expect.stringMatching(/etcd-1 \(serves no reads \(no answer within .* s\)\) is not eligible to lead/),
     });
     await world.run();
     expect(world.etcd.moves).toEqual(['etcd-2']);
@@ -215,7 +215,7 @@ describe('the confirmation prompt', () => {
     expect(await run({ yes: false })).toEqual({
       code: 2,
       out: '',
-      err: 'etcd-guard: there is no terminal to confirm it: give --yes\n',
+      err: 'etcd-guard: confirmation requires a terminal: pass --yes\n',
     });
     expect([etcd.calls, closed()]).toEqual([[], 1]);
   });
@@ -255,7 +255,7 @@ describe('choosing the EtcdGuard', () => {
     expect(await run()).toEqual({
       code: 2,
       out: '',
-      err: 'etcd-guard: which EtcdGuard? --guard takes one of main, events\n',
+      err: 'etcd-guard: several EtcdGuards match: set --guard to one of main, events\n',
     });
   });
 
@@ -324,7 +324,7 @@ describe('a hand-off that fails', () => {
     const { code, err } = await run();
     expect(code).toBe(3);
     expect(err).toMatch(
-      /^etcd-guard: default\/etcd can't be asked: Secret default\/tls does not exist\. Meanwhile you can run this in the pod /,
+      /^etcd-guard: default\/etcd can't be queried: Secret default\/tls does not exist\. Meanwhile you can run this in the pod /,
     );
     expect(err.endsWith(way)).toBe(true);
   });
@@ -336,7 +336,7 @@ describe('a hand-off that fails', () => {
     const { code, err } = await run();
     expect(code).toBe(3);
     expect(err).toMatch(
-      /^etcd-guard: default\/etcd can't be asked from here: .+ \(etcd-0: connection refused, .+\)\. Run this where /,
+      /^etcd-guard: default\/etcd can't be reached from here: .+ \(etcd-0: connection refused, .+\)\. Run this where /,
     );
     expect(err.endsWith(way)).toBe(true);
   });
@@ -354,7 +354,7 @@ describe('a hand-off that fails', () => {
     const etcd = new FakeEtcd(['etcd-0']);
     const { code, err } = await setUp({ etcd }).run();
     expect(code).toBe(1);
-    expect(err).toBe('etcd-guard: leadership of default/etcd stays where it is: it is the only member\n');
+    expect(err).toBe('etcd-guard: leadership of default/etcd was not transferred: it is the only member\n');
   });
 
   test.each([

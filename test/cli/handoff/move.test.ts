@@ -12,7 +12,7 @@ import { loadedGuard, createSource } from '../../fakes/guards.ts';
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const ANYBODY: MoveRequest = { pod: null, to: null };
 
-const STAYS = 'leadership of default/etcd stays where it is';
+const STAYS = 'leadership of default/etcd was not transferred';
 
 function refusal(exitCode: number, message: string) {
   return { exitCode, message };
@@ -104,7 +104,7 @@ describe('planning a hand-off', () => {
       /: no other member can lead: etcd-1 \(.+\), etcd-2 \(its deletion was allowed 0 s ago; .+ in 1\d\d s\), etcd-3 \(a learner\)$/,
     );
     await expect(world.plan({ pod: null, to: 'etcd-3' })).rejects.toMatchObject(
-      refusal(1, `${STAYS}: etcd-3 (a learner) is not fit to lead`),
+      refusal(1, `${STAYS}: etcd-3 (a learner) is not eligible to lead`),
     );
     await expect(world.plan({ pod: null, to: 'web-0' })).rejects.toMatchObject(
       refusal(4, 'default/etcd has no pod web-0'),
@@ -118,7 +118,7 @@ describe('planning a hand-off', () => {
     const cluster = { ...read(), pods };
     expect(await plan(ANYBODY, cluster)).toMatchObject({ to: { pod: 'etcd-2' } });
     await expect(plan({ pod: null, to: 'etcd-1' }, cluster)).rejects.toMatchObject(
-      refusal(1, `${STAYS}: etcd-1 (its data is ${dataAtRisk}) is not fit to lead`),
+      refusal(1, `${STAYS}: etcd-1 (its data is ${dataAtRisk}) is not eligible to lead`),
     );
   });
 
@@ -127,7 +127,7 @@ describe('planning a hand-off', () => {
     const handOffTo = etcd.members[1]?.id ?? null;
     await read().reserve({ reason: 'Spared', by: 'a', gracePeriodSeconds: null, handOffTo });
     await expect(plan()).rejects.toMatchObject(
-      refusal(1, `${STAYS}: a hand-off from etcd-0 is under way already (for 0 s); try again later`),
+      refusal(1, `${STAYS}: a leadership transfer from etcd-0 is already in progress (for 0 s); try again later`),
     );
   });
 
@@ -136,7 +136,7 @@ describe('planning a hand-off', () => {
     const cluster = read();
     const pods = cluster.pods.map((pod) => ({ ...pod, terminating: pod.name === 'etcd-0' }));
     await expect(plan(ANYBODY, { ...cluster, pods })).rejects.toThrow(
-      `${STAYS}: etcd-0 leads but is being deleted already; once it has stopped, another member leads`,
+      `${STAYS}: etcd-0 is the leader, but is already being deleted; when it has stopped, another member becomes the leader`,
     );
   });
 
@@ -150,7 +150,7 @@ describe('planning a hand-off', () => {
     for (const member of etcd.members) member.reach = 'hangs';
     await expect(plan()).rejects.toMatchObject({
       exitCode: 3,
-      message: expect.stringContaining("can't be asked from here: "),
+      message: expect.stringContaining("can't be reached from here: "),
     });
   });
 
@@ -159,7 +159,7 @@ describe('planning a hand-off', () => {
     const leader = etcd.members[0];
     if (leader !== undefined) leader.reach = 'hangs';
     await expect(plan()).rejects.toThrow(
-      /: etcd-0 leads but does not answer \(.+\), and only the leader can hand over/,
+      /: etcd-0 leads but does not answer \(.+\), and only the leader can transfer leadership/,
     );
   });
 });
