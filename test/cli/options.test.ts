@@ -4,7 +4,8 @@ import { COMMANDS, parseConfig, type Config } from '../../src/cli/options.ts';
 
 const CLUSTER = { kind: 'cluster', kubeconfig: null, context: null };
 const DEFAULTS = { guards: CLUSTER, namespace: null, via: 'auto' };
-const ONE_POD = 'name only one pod: deleting two can break the quorum, even if each is allowed alone. etcd-guard status shows all pods';
+const ONE_POD =
+  'name only one pod: deleting two can break the quorum, even if each is allowed alone. etcd-guard status shows all pods';
 const KNOWN = 'the commands are init, serve, status, check, wait, handoff, restore, explain, completion';
 
 /** The required arguments of each command. */

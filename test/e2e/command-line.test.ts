@@ -662,7 +662,7 @@ describe('the command line against a cluster', () => {
       // Nor may the guard read it here: so its own answer is the same.
       expect(check.exitCode).toBe(3);
       expect(check.stderr).toBe(
-        "etcd-guard: the direct check was inconclusive, and a server-side dry run gives the same result:\n",
+        'etcd-guard: the direct check was inconclusive, and a server-side dry run gives the same result:\n',
       );
       expect(report(check)).toMatchObject({
         reason: 'Unverifiable',
@@ -780,7 +780,9 @@ describe('the command line against a cluster', () => {
       const beside = await runEtcdGuard(['handoff', '-y']);
       expect(beside).toMatchObject({ exitCode: 1, stdout: '' });
       expect(beside.stderr).toMatch(
-        new RegExp(`a leadership transfer from ${leader.name} is already in progress \\(for \\d+ s\\); try again later\n$`),
+        new RegExp(
+          `a leadership transfer from ${leader.name} is already in progress \\(for \\d+ s\\); try again later\n$`,
+        ),
       );
       expect((await etcd.waitForLeader()).id).toBe(leader.id);
       await clearLedger();

@@ -126,7 +126,7 @@ async function dryRunWithFallback(request: DryRunRequest, api: CommandApi): Prom
  */
 function describeFallback(direct: DryRunResult | Error, result: DryRunResult | null): string {
   if (!(direct instanceof Error) && result?.message === direct.message) {
-    return "etcd-guard: the direct check was inconclusive, and a server-side dry run gives the same result:\n";
+    return 'etcd-guard: the direct check was inconclusive, and a server-side dry run gives the same result:\n';
   }
   const why = direct instanceof Error ? describeError(direct) : describeInconclusive(direct);
   return `etcd-guard: the direct check was inconclusive: ${why}\netcd-guard: result of a server-side dry run instead:\n`;

@@ -7,7 +7,7 @@ import { SEE_REPLACEMENT_STEPS } from './replacement.ts';
 // The texts that `etcd-guard explain` prints for the `reason` values of status conditions.
 
 /** The consequence while policy.unknown is AllowUntilSeen and no quorum has been seen yet. */
-const NOT_IN_FORCE = 'not in force yet: deletions pass unchecked until a quorum is seen';
+const NOT_IN_FORCE = 'not enforcing yet: deletions are allowed without a check until a quorum is seen';
 
 const ROLLOUT_HELD = 'a rollout or a scale-down is blocked';
 const RETRY_STEP = `Make the controller retry at once, instead of in up to 17 minutes: \`${formatRetryCommand({ namespace: 'NS', name: 'POD' })}\`.`;
@@ -16,8 +16,8 @@ const RETRY_STEP = `Make the controller retry at once, instead of in up to 17 mi
 function explainHeldRollout(reason: DenialReason, cause: string): Explanations[string] {
   return [
     ROLLOUT_HELD,
-    `etcd-guard refuses a StatefulSet's next pod: ${cause}. The condition Progressing quotes the refusal.`,
-    `Remove the cause: see ${reason}.`,
+    `etcd-guard denies the deletion of a StatefulSet's next pod, because ${cause}. The condition Progressing quotes the denial.`,
+    `Fix the cause: see ${reason}.`,
     RETRY_STEP,
   ];
 }
@@ -25,50 +25,50 @@ function explainHeldRollout(reason: DenialReason, cause: string): Explanations[s
 /** The problems that the REASON column of `kubectl get etcdguards` can show, most severe first. */
 export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialReason}`> = {
   ClaimTerminating: [
-    'the data of some members is lost when their pods end',
-    "Their PersistentVolumeClaim is being deleted, is lost or is gone. They keep answering until their pods end, but don't count towards the quorum when another pod is to be deleted.",
+    'some members will lose their data when their pods are deleted',
+    "The PVCs of these members are being deleted, are lost, or no longer exist. The members keep responding until their pods are deleted, but don't count towards the quorum when etcd-guard checks the deletion of another pod.",
     'If `kubectl get etcdguards -n NS` shows ClaimOwnerDeleted, nothing is deleted yet: see that reason instead.',
     `Save a snapshot now, then replace these members (${SEE_REPLACEMENT_STEPS}).`,
   ],
   ClaimOwnerDeleted: [
     'the garbage collector is waiting to delete PVCs with data',
-    "The StatefulSet, pod or operator's object that owns these PVCs is deleted. The garbage collector keeps retrying, and deletes the PVCs as soon as nothing refuses that. Members that run on them again don't count towards the quorum when a pod is to be deleted.",
-    "To keep them, remove their owner references with the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
-    'To delete them, turn deletion protection off (docs/deletion-protection.md).',
+    "The StatefulSet, pod or custom resource that owns these PVCs was deleted. The garbage collector keeps retrying, and deletes the PVCs as soon as nothing denies that. Members that use these PVCs again don't count towards the quorum when etcd-guard checks a deletion.",
+    "To keep the PVCs, remove their owner references with the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
+    'To delete the PVCs, turn deletion protection off (docs/deletion-protection.md).',
   ],
   Suspended: [
     'nothing is protected, on purpose',
-    'This etcd is being shut down (spec.suspend is true): each of its pods may be deleted.',
-    `Before you start it again: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":false}}'\`.`,
+    'This etcd cluster is being shut down (spec.suspend is true), so any of its pods can be deleted.',
+    'Before you start the cluster again: `kubectl patch etcdguard NAME -n NS --type=merge -p \'{"spec":{"suspend":false}}\'`.',
   ],
   NamespaceNotLabelled: [
     'nothing is protected',
-    "The namespace lacks the label, so the API server does not call etcd-guard for it. The other columns still show etcd's health, and how many members it could spare.",
+    "The namespace lacks the label etcd-guard.io/protect, or whichever label the webhook selects, so the API server does not call etcd-guard for it. The other columns still show etcd's health, and how many members it could spare.",
     "Run the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
   ],
   WebhookNotRegistered: [
     'nothing is protected',
     "etcd-guard's webhook configuration is missing, so the API server does not call it in any namespace.",
-    'Restore it by an upgrade, even to the same version (docs/upgrading.md#upgrade).',
+    'Restore the webhook configuration by running an upgrade, even to the same version (docs/upgrading.md#upgrade).',
   ],
   NoSignOfEtcd: [
-    'only evictions are judged',
-    "These pods don't look like etcd, so the API server does not ask etcd-guard before it deletes them.",
+    'only evictions are checked',
+    "These pods don't look like etcd, so the API server does not call etcd-guard before it deletes them.",
     "Run the command in the condition's message, which adds a label that marks them as etcd: `kubectl describe etcdguard NAME -n NS`.",
   ],
   Invalid: [
-    'deletions of its pods are refused',
-    'The spec is invalid, for example handOff: [Eviction] or a selector that no pod can match. etcd-guard normally refuses such a spec. This spec was stored while no replica of etcd-guard answered, or under an earlier version.',
+    'deletions of its pods are denied',
+    'The spec is invalid, for example handOff: [Eviction] or a selector that no pod can match. etcd-guard normally rejects such a spec. This spec was stored while etcd-guard was down, or under an earlier version.',
     'Correct the field that the message names.',
     'To list a user in handOff whose name resembles Evictions or Controllers, use one of their groups: group:NAME.',
   ],
   OverlapsAnotherGuard: [
-    'deletions of the pods are refused',
+    'deletions of the pods are denied',
     'Two EtcdGuards select the same pods.',
     'Narrow one selector, or delete one EtcdGuard.',
   ],
   NoPodSelected: [
-    'nothing is protected by it',
+    'this EtcdGuard protects nothing',
     'No pod matches the selector in the message.',
     'Correct spec.selector, or start the pods.',
   ],
@@ -80,137 +80,140 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   NotInForceConnectionRefused: [
     NOT_IN_FORCE,
     'Nothing listens at the address and port that etcd-guard connects to.',
-    "Name etcd's client port in spec.members.port.",
-    "An etcd that is embedded in another program may listen on loopback only, whatever ports its pod declares. It can't be protected: `kubectl label statefulset NAME -n NS etcd-guard.io/protect=disabled`, or delete an EtcdGuard that you wrote.",
+    "Set etcd's client port in spec.members.port.",
+    "If etcd is embedded in another program, it may listen only on loopback, whatever ports its pod declares. Such a cluster can't be protected. Exclude it with `kubectl label statefulset NAME -n NS etcd-guard.io/protect=disabled`, or delete the EtcdGuard if you created it yourself.",
   ],
   NotInForceNoAnswer: [
     NOT_IN_FORCE,
-    "Members don't answer: they don't run, have no address, or their connections are reset or time out.",
-    'See whether the pods run: `kubectl get pods -n NS -o wide`.',
-    "If they do, open the network from the namespace etcd-guard to etcd's client port: look at NetworkPolicies and service meshes.",
+    'The members are unreachable. They are not running, have no address, or their connections are reset or time out.',
+    'Check whether the pods are running: `kubectl get pods -n NS -o wide`.',
+    "If the pods are running, allow traffic from the namespace etcd-guard to etcd's client port. Check NetworkPolicies and service meshes.",
   ],
   NotInForceTLS: [
     NOT_IN_FORCE,
-    'The members and etcd-guard do not agree on TLS.',
-    `Name the CA, and the client certificate where etcd demands one, in spec.members.tls: \`${formatGuardCommand('init -n NS')}\` finds both.`,
+    "The TLS settings of the members and of the EtcdGuard don't match.",
+    `Set the CA in spec.members.tls, and a client certificate if etcd requires one. \`${formatGuardCommand('init -n NS')}\` finds both.`,
   ],
   NotInForceLogin: [
     NOT_IN_FORCE,
-    'The members refuse the user, or ask for one.',
-    'Name user and password in spec.members.auth.',
+    'The members reject the user, or require authentication.',
+    'Set the user and the password in spec.members.auth.',
   ],
   NotInForceNotAsked: [
     NOT_IN_FORCE,
-    "etcd-guard can't log in to etcd: a Secret is missing, wrong, or may not be read.",
+    "etcd-guard can't authenticate to etcd. A Secret is missing or wrong, or etcd-guard has no permission to read it.",
     'Correct the Secret that the message names.',
-    'The component deploy/webhook/components/secrets grants the permission to read it.',
+    'The component deploy/webhook/components/secrets grants the permission to read the Secret.',
   ],
   NotInForceNoQuorum: [
     NOT_IN_FORCE,
-    'Members answer, but no quorum of them gives one member list and one leader.',
-    'If each pod runs an etcd of its own, delete the EtcdGuard: there is no quorum to protect.',
+    'Members respond, but no quorum of them agrees on a member list and a leader.',
+    'If each pod runs a separate etcd cluster, delete the EtcdGuard: there is no quorum to protect.',
     'Otherwise check whether etcd itself has a leader, and bring back the members that the message names.',
   ],
   CorruptAlarm: [
-    'etcd refuses writes',
-    "etcd has found that the data of its members differs, and has raised a CORRUPT alarm. The alarm stays until it is disarmed, even if the member is replaced. While the alarm names no member, no voter's data may be deleted, and leadership is not handed off.",
+    'etcd rejects writes',
+    "etcd has found that the data of its members differs, and has raised a CORRUPT alarm. The alarm stays until it is disarmed, even if the member is replaced. While the alarm names no member, no voter's data can be deleted, and leadership is not transferred.",
     'Find the member whose hash differs from the others: `etcdctl endpoint hashkv --cluster`. On etcd 3.6 the alarm may name a healthy follower.',
     `Remove that member, run \`etcdctl alarm disarm\`, then replace it: ${formatRepairLink('an-alarm-is-raised')}.`,
   ],
   NoSpaceAlarm: [
-    'etcd refuses writes',
-    "A member's database has reached its quota, and etcd has raised a NOSPACE alarm. The alarm stays until it is disarmed, even if the member is replaced. Reads and deletions of keys still work, and pods are judged as usual.",
+    'etcd rejects writes',
+    "A member's database has reached its quota, and etcd has raised a NOSPACE alarm. The alarm stays until it is disarmed, even if the member is replaced. Reads and deletions of keys still work, and pod deletions are checked as usual.",
     `Compact and defragment, or raise the quota, then run \`etcdctl alarm disarm\`: ${formatRepairLink('an-alarm-is-raised')}.`,
   ],
   RolloutHeldUnverifiable: explainHeldRollout(
     'Unverifiable',
-    "it can't judge etcd, for example after a change of its CA",
+    "it can't determine the state of etcd, for example after etcd's CA has changed",
   ),
   RolloutHeldQuorumLost: explainHeldRollout('QuorumLost', 'etcd has no leader'),
   RolloutHeldQuorumAtRisk: explainHeldRollout('QuorumAtRisk', "etcd can't spare that member"),
-  RolloutHeldLeaderProtected: explainHeldRollout('LeaderProtected', 'the pod leads, and leadership is not handed off'),
+  RolloutHeldLeaderProtected: explainHeldRollout(
+    'LeaderProtected',
+    'the pod runs the leader, and leadership is not transferred',
+  ),
   RolloutHeldAmbiguousGuard: explainHeldRollout('AmbiguousGuard', 'two EtcdGuards select the pod'),
   RolloutNotRetried: [
     ROLLOUT_HELD,
-    'etcd-guard has held up a StatefulSet, and would now allow the deletion of its next pod. The controller doubles its wait after each refusal, and has not tried again yet.',
+    'etcd-guard blocked a StatefulSet earlier, and would now allow the deletion of its next pod. The controller doubles its backoff after each denial, and has not retried yet.',
     RETRY_STEP,
-    'If the pod still stays, something else refuses its deletion: `kubectl describe statefulset NAME -n NS`.',
+    'If the pod is still not deleted, something else denies its deletion: `kubectl describe statefulset NAME -n NS`.',
   ],
   NotAsked: [
-    "deletions can't be judged",
-    "etcd-guard can't log in to etcd: a Secret is missing, wrong, or may not be read. etcd itself may be healthy.",
+    "deletions can't be checked",
+    "etcd-guard can't authenticate to etcd. A Secret is missing or wrong, or etcd-guard has no permission to read it. etcd itself may be healthy.",
     'Correct the Secret that the message names.',
-    'The component deploy/webhook/components/secrets grants the permission to read it.',
+    'The component deploy/webhook/components/secrets grants the permission to read the Secret.',
   ],
   NoAgreedMemberList: [
-    "deletions can't be judged",
-    'Too few members answer with the same member list.',
-    "Bring back the members that don't answer; the message has each member's answer. If all of them time out while their pods run, check NetworkPolicies first.",
-    `To see which members answer now: \`${formatGuardCommand('status -A')}\`.`,
+    "deletions can't be checked",
+    'Too few members respond with the same member list.',
+    "Bring back the unreachable members. The message has each member's response. If all of them time out while their pods are running, check NetworkPolicies first.",
+    `To see which members respond now: \`${formatGuardCommand('status -A')}\`.`,
   ],
   SeveralMemberLists: [
-    "deletions can't be judged",
-    'The pods belong to several clusters, each with a quorum. The message says which pod answers for which.',
+    "deletions can't be checked",
+    'The pods belong to several clusters, each with a quorum. The message says which pod belongs to which cluster.',
     `Before you replace a pod, check which cluster has your data. It may be the smaller one: ${formatRepairLink('a-member-has-founded-its-own-cluster')}.`,
     'If you have just added replicas, scale back. Not every chart can add members.',
     'If they are two separate clusters, narrow spec.selector to the pods of one.',
   ],
   NoLeader: [
     'the quorum is lost',
-    'Voters answer, but none reports a leader. During an election that is normal for some seconds.',
-    "If it lasts, bring back the members that don't answer. The message names them.",
+    'Voters respond, but none of them reports a leader. During an election, that is normal for a few seconds.',
+    'If this persists, bring back the unreachable members. The message names them.',
   ],
   LeaderUnclear: [
-    "deletions can't be judged",
+    "deletions can't be checked",
     'No quorum of voters agrees on a leader, as during an election.',
-    'If it lasts, check the members that the message names.',
+    'If this persists, check the members that the message names.',
   ],
   ServiceMissing: [
     'clients may fail, and a member that restarts may not rejoin',
-    'The headless Service that gives the pods their DNS names does not exist: the serviceName of their StatefulSet, or their spec.subdomain. Open connections keep working, and etcd-guard asks members at their IPs, so the other columns may look healthy.',
-    'Apply the manifests of this etcd again. After a failed `helm uninstall`: `helm rollback RELEASE REVISION -n NS`, with the last revision of `helm history RELEASE -n NS`.',
-    'If this etcd has never had that Service, create it with `clusterIP: None` and the selector of the pods.',
+    'The headless Service that gives the pods their DNS names does not exist: the serviceName of their StatefulSet, or their spec.subdomain. Open connections keep working, and etcd-guard connects to the members by IP address, so the other columns may look healthy.',
+    'Apply the manifests of this etcd cluster again. After a failed `helm uninstall`: `helm rollback RELEASE REVISION -n NS`, with the last revision of `helm history RELEASE -n NS`.',
+    'If this cluster has never had that Service, create it with `clusterIP: None` and the selector of the pods.',
   ],
   NotAllVotersHealthy: [
-    'fewer pods may be deleted, or none',
+    'fewer pods can be deleted, or none',
     'A leader is confirmed, but not every voter is healthy.',
-    'Check the members that the message names, with the cause for each. One without a pod counts as down, even if it runs elsewhere.',
+    'Check the members that the message names. It gives the cause for each. A member without a pod counts as down, even if it runs elsewhere.',
     `Replace any member that can't rejoin (${SEE_REPLACEMENT_STEPS}).`,
   ],
   TooFewVoters: [
-    'no pod may be deleted',
+    'no pod can be deleted',
     'All voters are healthy, but there are only one or two: etcd stops as soon as one is lost. Perhaps the cluster has shrunk.',
     'Add members until there are three, one at a time: `etcdctl member add NAME --peer-urls=URL`, then start it. A chart may have a value for that, but a scale alone adds no member. The message names pods that run no member.',
   ],
   VotersLost: [
     'a quorum of the expected voters has to remain',
-    'All voters are healthy, but members were removed, so etcd has fewer voters than expected. The expected number is spec.members.voters if that is set. Otherwise it is the earlier number of voters, capped at the replicas of the StatefulSet. A healthy voter may be deleted only if a quorum of that number remains.',
+    'All voters are healthy, but members were removed, so etcd has fewer voters than expected. The expected number is spec.members.voters if that is set. Otherwise it is the earlier number of voters, capped at the replicas of the StatefulSet. A healthy voter can be deleted only if a quorum of that number remains.',
     'Add the missing members, one at a time: `etcdctl member add NAME --peer-urls=URL`, then start it.',
     'If you want fewer members, lower the replicas of the StatefulSet, or spec.members.voters if that is set.',
   ],
   LearnerNotInSync: [
-    'deletions are judged as usual',
-    'All voters are healthy, but a learner does not answer, or has not caught up with the leader. It has no vote until it is promoted, so the cluster has fewer voters than planned. That is normal for some minutes after it was added.',
-    'If it lasts, check the learner that the message names: whether it runs, its log, and its peer URL in `etcdctl member list`.',
-    'Once it has caught up, promote it: `etcdctl member promote` with its id from `etcdctl member list`.',
-    'If it is not needed any more: `etcdctl member remove` with its id.',
+    'deletions are checked as usual',
+    'All voters are healthy, but a learner is unreachable or has not caught up with the leader. A learner has no vote until it is promoted, so the cluster has fewer voters than planned. That is normal for a few minutes after the learner was added.',
+    'If this persists, check the learner that the message names: whether it runs, its log, and its peer URL in `etcdctl member list`.',
+    'When the learner has caught up, promote it: `etcdctl member promote` with its id from `etcdctl member list`.',
+    'If the learner is no longer needed: `etcdctl member remove` with its id.',
   ],
   InjectionNotInstalled: [
     'nothing is injected into new pods',
     'The EtcdGuard has spec.inject, but the component injection is not installed. Protection does not depend on it.',
-    'Set injection.enabled=true of the chart, or add the component deploy/webhook/components/injection to your kustomization. Then restart the pods: `kubectl rollout restart statefulset NAME -n NS`.',
+    "Set injection.enabled=true in the chart's values, or add the component deploy/webhook/components/injection to your kustomization. Then restart the pods: `kubectl rollout restart statefulset NAME -n NS`.",
   ],
   DataNotPersistent: [
-    'deletions are judged as usual',
-    "The pods that the message names keep etcd's data on no volume that outlives them: on an emptyDir, an ephemeral volume, or in the container. A member whose pod is drained or deleted comes back empty. With one member that is all of the data, and policy.quorum Warn allows it. An only member on a hostPath is reported too, unless a nodeSelector or a node affinity ties it to its node: its data stays behind when the pod moves.",
+    'deletions are checked as usual',
+    "The pods that the message names keep etcd's data on an emptyDir, on an ephemeral volume or in the container, so the data is deleted with the pod. A member whose pod is drained or deleted comes back empty. In a one-member cluster, all data is then lost, and policy.quorum Warn allows that deletion. A cluster's only member is also reported if its data is on a hostPath, unless a nodeSelector or a node affinity ties the pod to its node: the data stays behind when the pod moves.",
     'Save a snapshot first, and copy it out of the pod: any change of the template replaces the pods.',
-    'Mount a PersistentVolumeClaim, and point --data-dir at it. A StatefulSet has to be created anew to get volumeClaimTemplates.',
-    'Nothing, if this etcd holds only data that you can do without.',
+    'Mount a PersistentVolumeClaim, and point --data-dir at it. You have to recreate a StatefulSet to add volumeClaimTemplates.',
+    'Nothing, if this cluster holds only data that you can afford to lose.',
   ],
   QuorumOnOneNode: [
-    'deletions are judged as usual',
-    'One node runs so many voters that the others do not make a quorum: etcd stops if that node is lost. Another node is Ready, not cordoned, and has no taint that this node lacks. etcd-guard needs the permission to list nodes to see that.',
-    'Give the pods a podAntiAffinity or a topologySpreadConstraint on kubernetes.io/hostname. It takes three nodes to survive the loss of any one.',
+    'deletions are checked as usual',
+    'One node runs so many voters that the remaining voters are not a quorum, so etcd stops if that node is lost. This is reported only if another node is available: Ready, not cordoned, and without a taint that this node lacks. To check that, etcd-guard needs the permission to list nodes.',
+    'Give the pods a podAntiAffinity or a topologySpreadConstraint on kubernetes.io/hostname. Surviving the loss of any one node requires three nodes.',
     'A member on a local volume stays on its node: to move it, replace the member and its volume.',
   ],
 };
@@ -229,25 +232,31 @@ const OTHER_REASONS: Explanations = {
   ],
   CertificatesNotChecked: [
     'accepted',
-    "The EtcdGuard is valid, but accepts any certificate from the members, because spec.members.tls.insecureSkipVerify is set. A server that answers at a member's address can then lie about who leads.",
+    "The EtcdGuard is valid, but accepts any certificate from the members, because spec.members.tls.insecureSkipVerify is set. Any server that responds at a member's address can then report a false leader.",
     'Nothing, if the members use self-signed certificates (--auto-tls): there is no CA to verify them.',
-    'Otherwise name the CA in spec.members.tls.ca and remove insecureSkipVerify.',
+    'Otherwise set the CA in spec.members.tls.ca and remove insecureSkipVerify.',
   ],
   NoEtcdInName: [
     'accepted',
-    'With autoProtect.failurePolicy=FailForEtcd, evictions and PVC deletions are refused while etcd-guard is late or down only if "etcd" is in the name of the pod or PVC. The message lists those that pass unchecked meanwhile. While etcd-guard answers, they are protected like any other.',
-    'Set autoProtect.failurePolicy=Fail, which refuses all evictions and PVC deletions in these namespaces meanwhile.',
-    'Or give this etcd a PodDisruptionBudget, which keeps its quorum in drains.',
+    'With autoProtect.failurePolicy=FailForEtcd, evictions and PVC deletions are denied during an outage or timeout of etcd-guard only if the name of the pod or PVC contains "etcd". The message lists the pods and PVCs that would be allowed without a check. While etcd-guard responds, they are protected like any other.',
+    'Set autoProtect.failurePolicy=Fail, which denies all evictions and PVC deletions in these namespaces while etcd-guard is down.',
+    'Or give this etcd cluster a PodDisruptionBudget, which protects its quorum during drains.',
   ],
-  Accepted: ['all is well', 'The EtcdGuard is valid, selects pods, and the API server asks about their deletions.'],
-  QuorumSeen: ['all is well', "A quorum of this etcd has been seen, so deletions that can't be judged are refused."],
-  ClaimsProtected: ['all is well', 'Deletion protection is on, and keeps the PVCs that the message names.'],
+  Accepted: [
+    'all is well',
+    'The EtcdGuard is valid and selects pods, and the API server calls etcd-guard before it deletes them.',
+  ],
+  QuorumSeen: [
+    'all is well',
+    "etcd-guard has seen a quorum of this cluster, so deletions that can't be checked are denied.",
+  ],
+  ClaimsProtected: ['all is well', 'Deletion protection is on, and covers the PVCs that the message names.'],
   NoClaimRecorded: [
-    'deletion protection keeps nothing',
-    'Deletion protection is on, but no member whose data is on a PVC has answered yet.',
+    'deletion protection covers no PVC',
+    'Deletion protection is on, but no member whose data is on a PVC has responded yet.',
     'If the data is not on a PVC, move it to one: only PVCs can be protected.',
   ],
-  QuorumAnswers: ['all is well', 'A quorum of voters answers with one member list.'],
+  QuorumAnswers: ['all is well', 'A quorum of voters responds with the same member list.'],
   AllVotersHealthy: ['all is well', 'A leader is confirmed, and every voter is healthy.'],
   LossTolerated: ['all is well', 'There are enough voters to lose one, and no learner is behind.'],
 };
@@ -263,61 +272,61 @@ const POD_READY = 'the pod is Ready once its containers are';
 const POD_NOT_READY = 'the pod is not Ready';
 const READINESS_UNCHANGED = 'a new pod is not Ready yet, a Ready pod stays Ready';
 
-const READ_MESSAGE_STEP = 'Read the message: `kubectl get pod POD -n NS -o yaml` has it, under status.conditions.';
+const READ_MESSAGE_STEP = 'Read the message under status.conditions in `kubectl get pod POD -n NS -o yaml`.';
 const CLUSTER_STARTUP_STEP =
-  'While a whole cluster starts: no pod can pass the gate before a quorum runs, so podManagementPolicy has to be Parallel, and the headless Service needs publishNotReadyAddresses: true.';
+  'If the whole cluster is starting, no pod can pass the gate before a quorum is running. So podManagementPolicy must be Parallel, and the headless Service needs publishNotReadyAddresses: true.';
 
 /** Every reason that the condition of a pod with the readiness gate can have. */
 export const READINESS_GATE_REASONS: Explanations = {
   HealthyVoter: [
     POD_READY,
-    'Its member is a healthy voter that has caught up with the leader.',
+    "The pod's member is a healthy voter that has caught up with the leader.",
     'Nothing. If the pod is still not Ready, check its probes: `kubectl describe pod POD -n NS`.',
   ],
   Behind: [
     POD_NOT_READY,
-    'Its member answers and follows the leader, but is spec.policy.maxRaftLag entries behind, or more. A rolling update waits for it.',
+    "The pod's member responds and follows the leader, but is at least spec.policy.maxRaftLag entries behind. A rolling update waits for this member.",
     `Wait, and watch LAG fall: \`${formatGuardCommand('status -A --watch')}\`.`,
-    "If it does not fall, check the member's log, disk and network.",
-    'If it keeps catching up and falling behind, because of a high write load, raise spec.policy.maxRaftLag.',
+    "If the lag does not fall, check the member's log, disk and network.",
+    'If the member keeps catching up and falling behind because of a high write load, raise spec.policy.maxRaftLag.',
   ],
   Learner: [
     POD_NOT_READY,
-    'Its member is a learner: it has no vote yet.',
-    'Once it has caught up, promote it: `etcdctl member promote` with its id from `etcdctl member list`.',
+    "The pod's member is a learner: it has no vote yet.",
+    'When the learner has caught up, promote it: `etcdctl member promote` with its id from `etcdctl member list`.',
   ],
   Unhealthy: [
     POD_NOT_READY,
-    'Its member answers, but does not follow the confirmed leader, gives another member list, or has a CORRUPT alarm.',
+    "The pod's member responds, but does not follow the confirmed leader, reports another member list, or has a CORRUPT alarm.",
     READ_MESSAGE_STEP,
-    'If it follows no leader or another one, check its log, and the network between the members. After an election this ends within seconds.',
+    'If the member follows no leader or a different leader, check its log and the network between the members. After an election, this resolves within seconds.',
     `Replace a CORRUPT member (${SEE_REPLACEMENT_STEPS}).`,
   ],
   NotAMember: [
     POD_NOT_READY,
-    'Its member answers, but the member list does not have it: it was removed, was never added, or has the data of another cluster.',
+    "The pod's member responds, but is not in the member list. It was removed, was never added, or has the data of another cluster.",
     'Compare the id in the message with `etcdctl member list`.',
-    'If it was removed on purpose, there is one pod too many: scale the StatefulSet down.',
-    'Otherwise add it again (`etcdctl member add`), and start it with an empty data directory.',
+    'If the member was removed on purpose, there is one pod too many: scale the StatefulSet down.',
+    'Otherwise add the member again (`etcdctl member add`), and start it with an empty data directory.',
   ],
   NoAnswer: [
     READINESS_UNCHANGED,
-    'Its member does not answer etcd-guard, or denies access; the message has the cause. That is normal while etcd starts.',
+    "The pod's member does not respond to etcd-guard, or denies access. The message has the cause. That is normal while etcd starts.",
     READ_MESSAGE_STEP,
-    "If it lasts, read etcd's log: `kubectl logs POD -n NS`.",
-    `If no member answers etcd-guard, check spec.members of the EtcdGuard (port, TLS, user) and the network: \`${formatGuardCommand('status -A')}\`.`,
+    "If this persists, read etcd's log: `kubectl logs POD -n NS`.",
+    `If no member responds to etcd-guard, check spec.members of the EtcdGuard (port, TLS, user) and the network: \`${formatGuardCommand('status -A')}\`.`,
   ],
   NoMemberList: [
     READINESS_UNCHANGED,
-    'Its member answers, but no quorum of voters agrees on a member list.',
+    "The pod's member responds, but no quorum of voters agrees on a member list.",
     CLUSTER_STARTUP_STEP,
-    `If it lasts, bring back the members that don't answer: \`${formatGuardCommand('status -A')}\`.`,
+    `If this persists, bring back the unreachable members: \`${formatGuardCommand('status -A')}\`.`,
   ],
   NoLeader: [
     READINESS_UNCHANGED,
-    'Its member answers, but no quorum of voters agrees on a leader. During an election that is normal for some seconds.',
+    "The pod's member responds, but no quorum of voters agrees on a leader. During an election, that is normal for a few seconds.",
     CLUSTER_STARTUP_STEP,
-    `If it lasts, bring back the members that don't answer: \`${formatGuardCommand('status -A')}\`.`,
+    `If this persists, bring back the unreachable members: \`${formatGuardCommand('status -A')}\`.`,
   ],
 };
 
@@ -325,7 +334,7 @@ export const READINESS_GATE_REASONS: Explanations = {
 export const LOCK_CONDITION_REASONS: Explanations = {
   InvalidSpec: [
     'the lock is enforced as far as it can be read, or has no effect',
-    "Part of the spec can't be read: it was written by a newer version, or admitted by an API server before 1.25. The readable part is enforced, and refusals name the rest. Without a readable selector the lock has no effect, and InForce says InvalidSpec, too.",
+    "Part of the spec can't be read: it was written by a newer version, or admitted by an API server before 1.25. The readable part is enforced, and denials name the unreadable part. Without a readable selector the lock has no effect, and InForce says InvalidSpec, too.",
     'Correct the field that the message names.',
   ],
   ImpossibleSelector: [
@@ -340,36 +349,36 @@ export const LOCK_CONDITION_REASONS: Explanations = {
   ],
   Accepted: [
     'the spec is valid',
-    'All of it can be read, and the API server has every resource that it names.',
+    'The whole spec can be read, and the API server has every resource that it lists.',
     'Nothing. The condition InForce says whether the lock has an effect now.',
   ],
-  Terminating: ['the lock has no effect', 'It is being deleted. A finalizer may still keep the object.'],
-  Expired: ['the lock has no effect', 'Its spec.until has passed.', 'Delete it, or extend spec.until.'],
+  Terminating: ['the lock has no effect', 'The lock is being deleted. A finalizer may still keep the object.'],
+  Expired: ['the lock has no effect', 'Its spec.until has passed.', 'Delete the lock, or extend spec.until.'],
   NamespaceNotLabelled: [
     'the lock has no effect',
-    'The namespace lacks the label, so the API server does not call the webhook for locks.',
+    'The namespace lacks the label etcd-guard.io/lock, so the API server does not call the webhook for locks.',
     "Run the command in the condition's message: `kubectl describe exclusivelock NAME -n NS`.",
   ],
   ResourceNotAsked: [
     'some of its resources are not locked',
     'The webhook for locks does not cover every resource that the lock names.',
-    "Name it in the chart's value exclusiveLocks.resources, or in a patch of your kustomization (docs/locks.md#more-kinds). Or remove it from spec.resources.",
+    "List the resource in the chart's value exclusiveLocks.resources, or in a patch of your kustomization (docs/locks.md#more-kinds). Or remove it from spec.resources.",
   ],
   WebhookNotRegistered: [
     'no lock has an effect',
     'There is no webhook configuration for locks: their component is not installed.',
-    'Set exclusiveLocks.enabled=true of the chart, or add the component deploy/webhook/components/exclusive-locks to your kustomization.',
+    "Set exclusiveLocks.enabled=true in the chart's values, or add the component deploy/webhook/components/exclusive-locks to your kustomization.",
   ],
   Warns: [
     'changes by others are allowed with a warning',
-    'The lock is in force, and its enforcement is Warn.',
+    'The lock is active, and its enforcement is Warn.',
     'Set spec.enforcement to Deny once no legitimate user gets the warning.',
   ],
-  Enforced: ['changes by others are refused', 'The lock is in force.'],
+  Enforced: ['changes by others are denied', 'The lock is active.'],
   NotCounted: [
     'locked, but not counted',
-    'MATCHED leaves out resources that etcd-guard has no permission to list, such as Secrets (the permission to list Secrets would also reveal their contents). While the lock is in force, these resources are locked too.',
-    'Nothing. To count resources of your own, grant list for them.',
+    'MATCHED leaves out resources that etcd-guard has no permission to list, such as Secrets (the permission to list Secrets would also reveal their contents). While the lock is active, these resources are locked too.',
+    'Nothing. To count resources of your own, grant etcd-guard the permission to list them.',
   ],
-  Counted: ['MATCHED is complete', 'It counts everything that the lock covers.'],
+  Counted: ['MATCHED is complete', 'MATCHED counts everything that the lock covers.'],
 };

@@ -35,7 +35,9 @@ export interface Option extends Completable {
 type OptionSettings = Completable & Pick<Option, 'repeatable' | 'default' | 'synonyms' | 'isForConnection'>;
 
 /** Maps flags such as `-o, --output FORMAT` to their description and optional settings. */
-export type OptionDescriptions = Readonly<Record<string, string | readonly [description: string, settings: OptionSettings]>>;
+export type OptionDescriptions = Readonly<
+  Record<string, string | readonly [description: string, settings: OptionSettings]>
+>;
 
 /** Marks options as those that say how to connect to Kubernetes. */
 export function markForConnection(descriptions: OptionDescriptions): OptionDescriptions {

@@ -38,11 +38,12 @@ is not protected (the API server does not call etcd-guard for it), 4 no such pod
 For nodes, the exit code is the highest of any pod.
 `,
   options: defineOptions({
-    '-A, --all-namespaces': "with node/NAME, check the etcd pods of all namespaces, which is also the default without -n",
-    '--eviction': "check an eviction, as kubectl drain sends it, instead of a deletion",
+    '-A, --all-namespaces':
+      'with node/NAME, check the etcd pods of all namespaces, which is also the default without -n',
+    '--eviction': 'check an eviction, as kubectl drain sends it, instead of a deletion',
     '-o, --output FORMAT': ['text, json or yaml', { choices: OUTPUTS, default: 'text' }],
     '--via MODE': [
-      "auto: try direct, and use webhook if that is inconclusive\\\\ndirect: query etcd, and decide here as the webhook would\\\\nwebhook: send the deletion or eviction to the API server as a dry run; requires permission to delete POD",
+      'auto: try direct, and use webhook if that is inconclusive\\\\ndirect: query etcd, and decide here as the webhook would\\\\nwebhook: send the deletion or eviction to the API server as a dry run; requires permission to delete POD',
       VIA_OPTION,
     ],
     ...GUARDS_OPTIONS,

@@ -30,7 +30,8 @@ export type Via = (typeof VIA_CHOICES)[number];
 export const CONTEXT_OPTIONS = {
   '-n, --namespace NS': "the namespace of the etcd cluster (default: the context's namespace, or else default)",
   ...markForConnection({
-    '--kubeconfig FILE': "the kubeconfig file (default: `KUBECONFIG`, then `~/.kube/config`, then the pod's service account)",
+    '--kubeconfig FILE':
+      "the kubeconfig file (default: `KUBECONFIG`, then `~/.kube/config`, then the pod's service account)",
     '--context NAME': 'the kubeconfig context to use instead of the current one',
     '--as USER': 'impersonate this user',
     '--as-group GROUP': ['impersonate this group too; requires --as', { repeatable: true }],
@@ -109,7 +110,9 @@ export function parsePodConfig(args: Arguments) {
 function parseOnlyPod(args: Arguments): string {
   const pod = parsePodName(parseOnlyObject(args), args);
   if (parseObjects(args.positionals).filter(({ name }) => OBJECT_NAME.test(name)).length > 1) {
-    args.problems.push('name only one pod: deleting two can break the quorum, even if each is allowed alone. etcd-guard status shows all pods');
+    args.problems.push(
+      'name only one pod: deleting two can break the quorum, even if each is allowed alone. etcd-guard status shows all pods',
+    );
   }
   return pod ?? '';
 }

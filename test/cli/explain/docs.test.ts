@@ -52,8 +52,10 @@ const INTRODUCTION = `# Reasons
 
 <!-- Made from src/cli/explain by UPDATE_DOCS=1 npx vitest run --project unit test/cli/explain -->
 
-The reasons in answers, Events, conditions, metrics and logs: what each means, and what to do about it.
-On the command line: \`etcd-guard explain REASON\`.
+etcd-guard gives a one-word reason in its admission responses, Events, conditions, metrics and logs. Search this page for
+that word to see what it means and what to do about it. \`etcd-guard explain REASON\` prints the same text.
+
+In the commands, replace words in capitals, such as NS and POD, with your own names.
 
 | seen in | reasons |
 |---|---|
@@ -70,7 +72,7 @@ function formatReason(reason: string, source: string): readonly string[] {
     ({ outcome, meaning, denialKinds, next }) => [
       `_${outcome.replace(` (${source})`, '')}_`,
       ...(denialKinds.length > 0
-        ? [`[Cause and next step, by message](refused.md#${reason.toLowerCase()}).`]
+        ? [`See [the causes and next steps for each denial message](refused.md#${reason.toLowerCase()}).`]
         : [meaning, formatBullets(next)]),
     ],
   );
