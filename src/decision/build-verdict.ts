@@ -63,7 +63,7 @@ function buildAllowWarnings(context: RuleContext, { reason, reserve, successor }
   // not added as well.
   const mayWarnOfDataLoss = reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
   if (data.kind === 'lost' && mayWarnOfDataLoss) {
-    warnings.push(`${getTargetName(context)} keeps its data ${data.where}: it goes with the pod.`);
+    warnings.push(`${getTargetName(context)} keeps its data ${data.where}: the data is deleted with the pod.`);
   }
   if (successor !== undefined) {
     warnings.push(

@@ -34,7 +34,7 @@ export function isGarbageCollectionAllowed({ request, guards }: OperatorFacts): 
 /** Returns the warning that an operator gets instead of a denial. It quotes the denial's first line. */
 export function formatOperatorWarning(denial: string): string {
   const [why = ''] = denial.split('\n');
-  return `etcd's operator is not refused (policy.shutdown: Allow). Others would be told: ${why}`;
+  return `etcd's operator is not denied (policy.shutdown: Allow). Others would be told: ${why}`;
 }
 
 /** Returns the sentence that a denial adds if the caller may be an unrecognised operator; otherwise an empty string. */

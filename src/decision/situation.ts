@@ -308,7 +308,7 @@ export interface Reservation {
   readonly expiresInMs?: number;
   /** The reason of the verdict that allowed the deletion. */
   readonly reason: Reason;
-  /** The member that leadership is being handed to while this reservation is active. */
+  /** The member that leadership is being transferred to while this reservation is active. */
   readonly handOffTo: MemberId | null;
   /**
    * Set if the reservation is not in the ledger, but was made up by a simulated drain, which assumes that this pod is

@@ -66,7 +66,7 @@ function withMissedNames(
     return others.length === 0 ? [] : [`${action} ${formatNames(others)}`];
   });
   if (missed.length === 0) return accepted;
-  const message = `${accepted.message}; but while etcd-guard is late or down, nothing stops a request to ${missed.join(' or to ')}, since "etcd" is not in these names: set autoProtect.failurePolicy=Fail to refuse those, too`;
+  const message = `${accepted.message}; but while etcd-guard is late or down, nothing stops a request to ${missed.join(' or to ')}, since "etcd" is not in these names: set autoProtect.failurePolicy=Fail to deny those, too`;
   return accepted.reason === 'Accepted' ? buildTrueCondition('NoEtcdInName', message) : { ...accepted, message };
 }
 
@@ -133,7 +133,7 @@ export function buildOverlapCondition(guardNames: readonly string[]): AcceptedCo
   if (guardNames.length === 0) return null;
   const names = guardNames.join(', ');
   const guards = guardNames.length === 1 ? `EtcdGuard ${names} has` : `EtcdGuards ${names} have`;
-  const message = `${guards} some of its pods too, so their deletion is refused: only one EtcdGuard may select a pod`;
+  const message = `${guards} some of its pods too, so their deletion is denied: only one EtcdGuard may select a pod`;
   return { ...buildFalseCondition('OverlapsAnotherGuard', message), deniesAll: true };
 }
 

@@ -358,7 +358,7 @@ const LEADER_PROBLEMS = {
 const CORRUPT_ALARM_WITHOUT_MEMBER = {
   reason: 'CorruptAlarm',
   message:
-    "etcd has a CORRUPT alarm that names no member: writes are refused, no voter's data may be deleted, and leadership is not handed off",
+    "etcd has a CORRUPT alarm that names no member: writes are refused, no voter's data may be deleted, and leadership is not transferred",
 };
 
 function buildHealthyCondition(view: ClusterView): ConditionState {

@@ -51,7 +51,7 @@ export function toDryRunResult(
   }
   const message = `The API server and its webhooks would allow removing ${pod}.`;
   if (reason !== null || !mustBeReviewed) return { ...common, decision: 'allow', reason, message };
-  const unreviewedMessage = `${message} But no etcd-guard has judged it: ${WEBHOOK_NOT_CALLED_HINT}`;
+  const unreviewedMessage = `${message} But no etcd-guard has reviewed it: ${WEBHOOK_NOT_CALLED_HINT}`;
   return { ...common, decision: 'allow', reason: 'Unverifiable', message: unreviewedMessage };
 }
 

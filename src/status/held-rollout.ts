@@ -151,10 +151,10 @@ function buildProgressingCondition(
   // The pod leads, and may go after a hand-off. A dry run does not move leadership, so it can't tell whether the
   // hand-off would succeed.
   if (result?.successor !== undefined) {
-    const message = `${subject}, which still leads. If a hand-off has failed, \`kubectl describe pod ${pod.name} -n ${pod.namespace}\` has the cause. Then ${retry}`;
+    const message = `${subject}, which still leads. If a leadership transfer has failed, \`kubectl describe pod ${pod.name} -n ${pod.namespace}\` has the cause. Then ${retry}`;
     return buildFalseCondition('RolloutHeldLeaderProtected', message);
   }
   if (!wasHeld) return null;
-  const message = `${subject}, which may be deleted now. After refusals its controller waits for up to 17 minutes, so ${retry}`;
+  const message = `${subject}, which may be deleted now. After denials its controller waits for up to 17 minutes, so ${retry}`;
   return buildFalseCondition('RolloutNotRetried', message);
 }

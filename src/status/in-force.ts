@@ -16,10 +16,11 @@ const REASONS: readonly { reason: string; matches: (answer: FailedAnswer) => boo
   { reason: 'NotInForceNoAnswer', matches: ({ kind }) => kind === 'silent' },
 ];
 
-const NEVER_SEEN_MESSAGE = "no quorum of its etcd has ever been seen, so pods that can't be judged may be deleted";
+const NEVER_SEEN_MESSAGE =
+  "no quorum of its etcd cluster has ever been seen, so deletions that can't be checked are allowed";
 
 const LOOPBACK_HINT =
-  "An etcd that is embedded in another program may listen on loopback only, and then can't be protected: label its StatefulSet etcd-guard.io/protect=disabled, or delete an EtcdGuard that you wrote";
+  "An etcd server that is embedded in another program may listen on loopback only, and then can't be protected: label its StatefulSet etcd-guard.io/protect=disabled, or delete an EtcdGuard that you wrote";
 
 /** The members' answers, or the reason why etcd-guard could not query them. */
 type AnswersOrFailure = { readonly answers: ReadonlyMap<string, Answer> } | { readonly failure: string };

@@ -48,7 +48,7 @@ export function describeEphemeralData({ pods }: Placement, voters: number): stri
   const names = pods.flatMap(({ pod, port }) => (isDataCertainlyEphemeral(pod, port) ? [pod.name] : []));
   if (names.length === 0) return voters === 1 && pods[0] ? describeDataLeftBehind(pods[0]) : null;
   const consequence =
-    voters === 1 ? "a drain of its node takes all of etcd's data" : 'each drain or deletion empties a member';
+    voters === 1 ? "a drain of its node deletes all of etcd's data" : 'each drain or deletion empties a member';
   return `the data of ${formatNames(names)} is on no volume that outlives its pod, so ${consequence}: save a snapshot, then move the data to a PersistentVolumeClaim`;
 }
 

@@ -299,7 +299,7 @@ describe('the command line against a cluster', () => {
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
       expect(result.stdout).toMatch(/^shop\/etcd +etcd-\d +3\/3 +2 +0$/m);
       expect(result.stdout).toContain(
-        '\nshop/etcd: EtcdGuard second has some of its pods too, so their deletion is refused: only one EtcdGuard may select a pod.\n',
+        '\nshop/etcd: EtcdGuard second has some of its pods too, so their deletion is denied: only one EtcdGuard may select a pod.\n',
       );
       await until('kubectl says the same', async () => {
         const { stdout } = await api.kubectl('get', 'etcdguards', 'etcd', '-n', NAMESPACE);

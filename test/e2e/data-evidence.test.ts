@@ -261,7 +261,7 @@ describe('PVCs on which etcd-guard sees no data', () => {
     expect(await tryScaleDown()).toBe(ALLOWED);
     await setRetention('Delete');
     const denial = await tryScaleDown();
-    expect(denial).toContain("etcd cluster default/pending can't be judged");
+    expect(denial).toContain("etcd cluster default/pending can't be checked");
     expect(denial).toContain('The PVCs of its pods would be deleted with them');
   });
 

@@ -228,7 +228,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       const { message } = await getRefusal(other, await buildReview(etcd, candidate.name));
       expect(message).toMatch(
         new RegExp(
-          `^(${candidate.name} leads|Leadership of) etcd cluster default/moving( is being handed to ` +
+          `^(${candidate.name} leads|Leadership of) etcd cluster default/moving( is being transferred to ` +
             `${candidate.name})?[^]+${FACTS}$`,
         ),
       );
@@ -246,7 +246,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       const waiting = await getRefusal(cluster.replicas[0], await buildReview(etcd, first.name));
       expect(waiting.message).toMatch(
         new RegExp(
-          `^Leadership of etcd cluster default/moving is being handed to ${first.name}\\.\nNext: retry in a few seconds\\.\n${FACTS}$`,
+          `^Leadership of etcd cluster default/moving is being transferred to ${first.name}\\.\nNext: retry in a few seconds\\.\n${FACTS}$`,
         ),
       );
       const late = await getRefusal(cluster.replicas[1], evictionReview(leader.name));
@@ -303,7 +303,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
           message: expect.stringMatching(
             new RegExp(
               `^${escapeRegExp(REFUSED)}The deletion of ${first.name} was allowed 7\\d s ago, but ` +
-                'a PodDisruptionBudget or another webhook refused it\\.\nNext: look at the PDBs, and retry in 4\\d s:\n  kubectl get pdb -n default\n',
+                'a PodDisruptionBudget or another webhook denied it\\.\nNext: look at the PDBs, and retry in 4\\d s:\n  kubectl get pdb -n default\n',
             ),
           ),
         });
@@ -355,7 +355,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
             asked === eviction ? { code: 429, reason: 'TooManyRequests' } : { code: 500, reason: 'InternalError' },
           );
           expect(message).toMatch(
-            /^Refused, since etcd-guard can't find out what is guarded: .*the API server.*\. Next: retry once the API server answers\.$/,
+            /^Denied, since etcd-guard can't find out what is guarded: .*the API server.*\. Next: retry once the API server answers\.$/,
           );
         }
         await until('the Lease is given up', async () => (await countLeaseHolders()) === 0, { timeoutMs: 60_000 });
@@ -390,7 +390,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(gone).toMatchObject({ exitCode: 0 });
       expect(gone.stderr.split('\n')).toStrictEqual([
         `Warning: Don't delete another member of etcd cluster default/scratch until ${first.name} is healthy again: 2 healthy voters remain, the minimum.`,
-        `Warning: ${first.name} keeps its data on an emptyDir: it goes with the pod.`,
+        `Warning: ${first.name} keeps its data on an emptyDir: the data is deleted with the pod.`,
       ]);
       // It comes back without the data that made it this member, and etcd refuses to start so.
       await rm(first.dataDir, { recursive: true });
@@ -427,7 +427,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(refused.stderr).toMatch(
         new RegExp(
           `^${escapeRegExp(FORBIDDEN)}etcd-guard can't reach etcd cluster default/scratch \\(.+\\), so ${names[0]} stays\\.\n` +
-            'It is down, but its data would go with it \\(on an emptyDir\\)\\.\n' +
+            'It is down, but its data would be deleted with the pod \\(on an emptyDir\\)\\.\n' +
             `Next: check etcd's pods\\. .+\n${overridePattern(names[0] ?? '')}\n\\[${names.map((name) => `${name} at \\S+:\\d+.*`).join(', ')}]$`,
         ),
       );
@@ -436,7 +436,9 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       const broken = await etcd.remove(...names);
       expect(broken.exitCode).toBe(0);
       expect(broken.stderr.split('\n')).toStrictEqual(
-        names.map((name) => `Warning: etcd-guard lets ${name} go unchecked: etcd-guard.io/break-glass is set.`),
+        names.map(
+          (name) => `Warning: etcd-guard allows deleting ${name} without a check: etcd-guard.io/break-glass is set.`,
+        ),
       );
     });
   });
@@ -473,7 +475,9 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
     for (const name of dead) {
       const { exitCode, stderr } = await etcd.remove(name, '--dry-run=server');
       expect(exitCode).toBe(1);
-      expect(stderr).toContain('It is down, but its data would go with it (on PVC data, which is being deleted).');
+      expect(stderr).toContain(
+        'It is down, but its data would be deleted with the pod (on PVC data, which is being deleted).',
+      );
     }
   });
 

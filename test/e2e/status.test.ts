@@ -320,7 +320,7 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
     const removed = await etcd.remove(leader.name, '--dry-run=server');
     expect(removed.exitCode).toBe(0);
     expect(removed.stderr).toContain(
-      `EtcdGuard default/etcd is not in force yet: it has never reached a quorum of its etcd, so ${leader.name} goes unjudged.`,
+      `EtcdGuard default/etcd is not enforcing yet: it has never reached a quorum, so ${leader.name} is deleted without a check.`,
     );
     await etcd.evict(first.name);
     await etcd.waitUntilGone(first.name);

@@ -87,7 +87,7 @@ describe('the built program and a real etcd', () => {
         allowed: true,
         warnings: [
           `Don't delete another member of etcd cluster default/etcd until ${first.name} is healthy again: 2 healthy voters remain, the minimum.`,
-          `${first.name} keeps its data in its container, on no volume: it goes with the pod.`,
+          `${first.name} keeps its data in its container, on no volume: the data is deleted with the pod.`,
         ],
         auditAnnotations: {
           decision: 'allow',

@@ -611,7 +611,7 @@ describe('the conditions', () => {
     expect(readStatus()).toMatchObject({ reason: 'NotInForceConnectionRefused' });
     expect(readStatus()).not.toHaveProperty('quorumSeenTime');
     expect(readMessages()).toContain(
-      "no quorum of its etcd has ever been seen, so pods that can't be judged may be deleted: etcd-0: connection refused",
+      "no quorum of its etcd cluster has ever been seen, so deletions that can't be checked are allowed: etcd-0: connection refused",
     );
     expect(looked.at(-1)).toMatchObject({ inForce: false });
 

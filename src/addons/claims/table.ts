@@ -129,7 +129,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotRunningHere',
-    when: 'it has never had a volume; or it [has lost its volume](deletion-protection.md#pvcs-in-phase-lost), and no pod of it is Ready or answers; or its etcd is [shut down](deletion-protection.md#pvcs), no operator might still need it, and it is not protected (with a warning)',
+    when: 'it has never had a volume; or it [has lost its volume](deletion-protection.md#pvcs-in-phase-lost), and no pod of it is Ready or answers; or its etcd cluster is [shut down](deletion-protection.md#pvcs), no operator might still need it, and it is not protected (with a warning)',
     kind: 'allow',
     applies: (evaluation) =>
       evaluation.situation.claim.hasNoVolume || isFreedByShutdown(evaluation.situation) || isLostAndIdle(evaluation),
@@ -168,7 +168,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'Unverifiable',
-    when: 'the policy is `unknown: AllowUntilSeen`, no quorum of this etcd has ever answered, etcd is not known to be leaderless, and it is not protected',
+    when: 'the policy is `unknown: AllowUntilSeen`, no quorum of this cluster has ever answered, etcd is not known to be leaderless, and it is not protected',
     kind: 'allow',
     reserves: true,
     applies: (evaluation) =>
@@ -176,7 +176,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'Unverifiable',
-    when: 'etcd can’t be judged: time ran out, its members don’t agree on a member list, or no quorum names a leader. Or the PVC may hold the [last good copy](#the-last-good-copy)',
+    when: 'etcd can’t be evaluated: time ran out, its members don’t agree on a member list, or no quorum names a leader. Or the PVC may hold the [last good copy](#the-last-good-copy)',
     kind: 'deny',
     applies: (evaluation) => evaluation.lastCopyRisk !== null || isUnverifiable(evaluation),
   },
@@ -214,7 +214,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'Unverifiable',
-    when: 'the others have not proven that they have all of the data, or the ledger can’t be written',
+    when: 'the quorum check has not shown that the other voters have all of the data, or no reservation can be written',
     kind: 'deny',
     applies: (evaluation) => {
       const { proof, obstacle } = evaluation.situation;
@@ -341,7 +341,7 @@ export function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boo
 }
 
 /**
- * True if no quorum of this etcd has ever answered, and no quorum answers now. When the reservation is written, the
+ * True if no quorum of this cluster has ever answered, and no quorum answers now. When the reservation is written, the
  * compare-and-swap on the ledger ensures that no other review has seen a quorum in the meantime.
  */
 function hasNeverSeenQuorum({ situation, view }: ClaimEvaluation): boolean | QueryStep {

@@ -65,7 +65,7 @@ export function deriveConnection(
   );
 }
 
-const NOT_ONE_CLUSTER = "they don't form one cluster, so an EtcdGuard would refuse every deletion";
+const NOT_ONE_CLUSTER = "they don't form one cluster, so an EtcdGuard would deny every deletion";
 
 /** True if the members' answers or their options show that they don't form one cluster. */
 export function formSeveralClusters(members: readonly Member[], testResult: ConnectionTestResult): boolean {
@@ -77,7 +77,7 @@ export function formSeveralClusters(members: readonly Member[], testResult: Conn
 function findObstacle(members: readonly Member[], testResult: ConnectionTestResult): string | null {
   if (testResult.kind === 'separate-clusters') return `${testResult.message}: ${NOT_ONE_CLUSTER}`;
   if (formSeveralClusters(members, testResult)) {
-    return `each of its pods runs an etcd of its own, without peers (--initial-cluster): ${NOT_ONE_CLUSTER}`;
+    return `each of its pods runs a separate etcd cluster, without peers (--initial-cluster): ${NOT_ONE_CLUSTER}`;
   }
   if (testResult.kind === 'reached') return null;
   if (testResult.kind === 'settings-rejected') {

@@ -56,7 +56,7 @@ export function filterDecisions(decisions: readonly LoggedDecision[], query: Pag
   );
 }
 
-const COLUMNS = ['Time', 'Pod', 'Asked', 'May it go?', 'Message to the caller'];
+const COLUMNS = ['Time', 'Pod', 'Asked', 'Allowed?', 'Message to the caller'];
 const CAPTION = 'The last decisions of this replica, newest first';
 
 /** Renders the filtered decisions. `totalCount` is the count before filtering. */

@@ -94,7 +94,7 @@ function getVerdictLabel({ verdict }: PodRow) {
   if (verdict.reserved) return { cssClass: 'warning', text: 'reserved' };
   if (verdict.reason === 'KnownDown') return { cssClass: 'warning', text: 'down' };
   return verdict.decision === 'allow'
-    ? { cssClass: 'ok', text: '✓ may go' }
+    ? { cssClass: 'ok', text: '✓ deletable' }
     : { cssClass: 'danger', text: '✕ must stay' };
 }
 

@@ -37,7 +37,7 @@ export function describeReason(
   if (protectionGap !== null && reason === 'Unverifiable')
     return 'etcd-guard is not asked about it, so it would be deleted even if etcd needs it.';
   if (decision === 'allow' && reserved && !terminating)
-    return 'Its deletion was allowed a moment ago. The others are judged as if it were gone.';
+    return 'Its deletion was allowed a moment ago. The other pods are evaluated as if it were gone.';
   return SHORT_REASONS[reason];
 }
 

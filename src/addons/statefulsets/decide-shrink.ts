@@ -111,13 +111,13 @@ function decideByCallerAndGuards(shrink: Shrink): ShrinkVerdict | null {
   if (isExempt(shrink.user, shrink.guards)) {
     const note =
       shrink.operation === 'recreate'
-        ? ". The controller's deletions are still judged: suspend the EtcdGuard, or they stop halfway"
+        ? ". The controller's deletions are still checked: suspend the EtcdGuard, or they stop halfway"
         : '';
     return allowWithWarning(shrink, 'ExemptCaller', `unchecked: policy.exempt names the caller${note}`);
   }
   if (shrink.guards.length === 1) return null;
   const guardNames = formatNames(shrink.guards.map(toObjectKey));
-  const why = `${describeShrink(shrink)} is refused: ${shrink.guards.length} EtcdGuards select its pods (${guardNames}).`;
+  const why = `${describeShrink(shrink)} is denied: ${shrink.guards.length} EtcdGuards select its pods (${guardNames}).`;
   return deny('AmbiguousGuard', { why: [why], next: [SINGLE_GUARD_ADVICE] });
 }
 
@@ -168,7 +168,7 @@ function decideByCluster(shrink: Shrink, observation: ClusterObservation): Shrin
   }
   const unverifiableCause = failure ?? describeMissingMemberList(view.memberListState) ?? describeMissingLeader(view);
   if (unverifiableCause !== null)
-    return decideUnverifiable(shrink, observation, `${cluster} can't be judged (${unverifiableCause})`);
+    return decideUnverifiable(shrink, observation, `${cluster} can't be checked (${unverifiableCause})`);
   if (lastCopyRisk !== undefined) {
     const why = `${describeShrink(shrink)} may delete the last good copy of ${cluster}: ${lastCopyRisk.cause}.`;
     return deny('Unverifiable', {
@@ -233,7 +233,7 @@ function decideUnverifiable(shrink: Shrink, observation: ClusterObservation, why
     return allowWithWarning(shrink, 'Unverifiable', `by policy, although ${why}`);
   if (shrink.from === 0 && shrink.deletesClaims) return denyClaimsOfStoppedSet(shrink);
   return deny('Unverifiable', {
-    why: [`${describeShrink(shrink)} is refused: ${why}.`, describeDataLoss(shrink)],
+    why: [`${describeShrink(shrink)} is denied: ${why}.`, describeDataLoss(shrink)],
     next: [shrink.voterAdvice ?? buildRetryAdvice(observation), ...buildAdvice(shrink)],
   });
 }
@@ -250,7 +250,7 @@ function denyClaimsOfStoppedSet(shrink: Shrink): ShrinkVerdict {
   const retry = areClaimsUnread ? [buildObstacleAdvice({ kind: 'ReadFailed' })] : [];
   return deny('Unverifiable', {
     why: [
-      `Deleting StatefulSet ${name} is refused: it has no replicas, but its PVCs ${fate} deleted with it (persistentVolumeClaimRetentionPolicy).`,
+      `Deleting StatefulSet ${name} is denied: it has no replicas, but its PVCs ${fate} deleted with it (persistentVolumeClaimRetentionPolicy).`,
       `They may hold the only data of etcd cluster ${toObjectKey(guards[0])}.`,
     ],
     next: [...retry, ['to keep the PVCs, add --cascade=orphan'], buildSuspendAdvice(shrink, 'delete the data')],
@@ -372,7 +372,7 @@ function allowWithWarning(shrink: Shrink, reason: Reason, why: string): ShrinkVe
 function describeKeptClaims({ protectedBy, operation }: Shrink): string {
   if (protectedBy === undefined || operation !== 'delete') return '';
   const { name, namespace } = protectedBy;
-  return `Deletion protection keeps its PVCs. To keep them for good, or to delete them: kubectl describe etcdguard ${name} -n ${namespace}`;
+  return `Deletion protection keeps its PVCs. To keep them permanently, or to delete them: kubectl describe etcdguard ${name} -n ${namespace}`;
 }
 
 function allow(reason: Reason, message: string): ShrinkVerdict {

@@ -14,7 +14,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
   LeaderProtected: [
     [
       'POD leads etcd cluster NAME',
-      'All writes pass through this member. If the message continues with "and can\'t be …", the quorum needs it as well: see QuorumAtRisk. If the message says that leadership is not handed off, see CorruptAlarm.',
+      'All writes pass through this member. If the message continues with "and can\'t be …", the quorum needs it as well: see QuorumAtRisk. If the message says that leadership is not transferred, see CorruptAlarm.',
       'Evict the pod, with the command in the message or with `kubectl drain`. etcd-guard then transfers leadership first.',
       `Or transfer leadership yourself, then retry: \`${formatGuardCommand('handoff POD -n NS --yes')}\`.`,
     ],
@@ -29,7 +29,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'Retry in a few seconds.',
     ],
     [
-      'Leadership of etcd cluster NAME is being handed to POD',
+      'Leadership of etcd cluster NAME is being transferred to POD',
       'The leader is being evicted, and leadership is being transferred to this member.',
       'Retry in a few seconds.',
     ],
@@ -98,7 +98,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       "If the members are restarting, wait for them. Otherwise add them again, or lower the StatefulSet's replicas or spec.members.voters.",
     ],
     [
-      '… a PodDisruptionBudget or another webhook refused it',
+      '… a PodDisruptionBudget or another webhook denied it',
       'etcd-guard allowed the deletion of this pod more than a minute ago, but the pod still exists. Meanwhile, the pods of other members can be deleted instead.',
       'Check `kubectl get pdb -n NS`. Retry after the time that the message gives, or when another pod has become Ready.',
     ],
@@ -144,7 +144,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       `If the message says that voters may run elsewhere, and they do, set spec.suspend of the EtcdGuard. Otherwise retry, and check what each member reports: \`${formatGuardCommand('status -n NS')}\`.`,
     ],
     [
-      "… StatefulSet NAME … is refused: etcd cluster NAME can't be judged",
+      "… StatefulSet NAME … is denied: etcd cluster NAME can't be checked",
       "The change would delete pods of the StatefulSet, and etcd-guard can't tell whether the cluster can spare them.",
       'Follow the steps for the messages above. To stop this etcd cluster anyway, set spec.suspend of its EtcdGuard.',
     ],
@@ -192,7 +192,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
   ],
   InternalError: [
     [
-      "Refused, since etcd-guard can't find out …",
+      "Denied, since etcd-guard can't find out …",
       'The message may also say "ran out of time". The API server does not respond to etcd-guard, or a permission or the CRD is missing.',
       'Retry. If the error persists, read the log: `kubectl logs -n etcd-guard deploy/etcd-guard`.',
     ],

@@ -87,7 +87,7 @@ function describeRiskToQuorum(context: RuleContext): string {
   // Re-adding the member needs a quorum, which a two-voter cluster lacks once that member's data is
   // lost.
   const isPermanent = view.voters <= 2 && situation.target.data.kind === 'lost';
-  return isPermanent ? 'etcd stops for good, as its data goes with it' : 'etcd stops until it is back';
+  return isPermanent ? 'etcd stops permanently, as the data is deleted with the pod' : 'etcd stops until it is back';
 }
 
 /**
@@ -126,7 +126,7 @@ export function buildAddMembersAdvice(text: string, pods: readonly Pick<PodFacts
       `${text}, with etcdctl member add. Not every chart can add members: more replicas may form a second cluster`,
     ];
   return [
-    `add no members yet: ${forced.name} runs with --force-new-cluster (ETCD_FORCE_NEW_CLUSTER), so its next start drops them. Take that out of its template, and restart the pod first, with break-glass on it`,
+    `add no members yet: ${forced.name} runs with --force-new-cluster (ETCD_FORCE_NEW_CLUSTER), so its next start drops them. Remove that from its template, and restart the pod first, with break-glass on it`,
   ];
 }
 
@@ -170,6 +170,6 @@ export function describeDataAtRisk(context: RuleContext): string {
   if (data.kind === 'retained' || !(isDown || losesVolume(context))) return '';
   const subject = isDown ? 'It is down, but its' : 'Its';
   return data.kind === 'lost'
-    ? `${subject} data would go with it (${data.where}).`
-    : `${subject} data may go with it: ${data.why}.`;
+    ? `${subject} data would be deleted with the pod (${data.where}).`
+    : `${subject} data may be deleted with the pod: ${data.why}.`;
 }

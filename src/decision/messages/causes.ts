@@ -17,7 +17,7 @@ const PHRASES = {
   ConnectionTimedOut: 'connection timed out',
   ConnectionLost: 'connection lost',
   NothingBehindProxy: 'no answer behind its proxy',
-  NodeCordoned: 'its pod has no node: one that could take it is cordoned',
+  NodeCordoned: 'its pod has no node: a node that could run it is cordoned',
   Starting: 'it is starting',
   NotSent: 'the request could not be sent',
   NotGrpc: 'it does not speak gRPC',
@@ -122,7 +122,7 @@ function describeReservation({ ageMs, expiresInMs }: Extract<HealthProblem, { ki
 
 const PROOF_PHRASES = {
   NoLeader: 'no leader',
-  LeaderDisrupted: 'the leader is itself about to go',
+  LeaderDisrupted: "the leader's own pod is about to be deleted",
   JustElected: 'it has just been elected leader',
   NoVoterLeft: 'no healthy voter would be left',
   NoStatusAfterRead: 'did not answer after its read',

@@ -125,7 +125,7 @@ function describeDisruptedMember(member: MemberView, { situation }: RuleContext)
     const text = isOutOfReach ? `${retry}; if its pod stays Terminating, check its node` : retry;
     return { cause: `${name} is being deleted`, next: [[text]], isTransient: true };
   }
-  if (reservation.hypothetical) return { cause: `${name} would go first`, next: [[retry]], isTransient: true };
+  if (reservation.hypothetical) return { cause: `${name} would be evicted first`, next: [[retry]], isTransient: true };
   return {
     cause: `the deletion of ${name} was allowed ${formatReservationAge(reservation)}`,
     next: [[`${retry}, or ${formatReservationExpiry(reservation)} if it was never deleted`]],
@@ -161,7 +161,7 @@ function describeUnselectedMember(member: MemberView, context: RuleContext): Mis
   const check = `check the EtcdGuard's ${settings}`;
   if (isLeader(context.view, member.id)) return { cause: `the leader ${cause}`, next: [[check]] };
   // Don't print `member remove ID`: if the pod is only being recreated, that would remove the member for good.
-  const remove = `only if it is gone for good, remove it from etcd: see ${formatRepairLink('a-member-will-never-come-back')}`;
+  const remove = `only if it is permanently lost, remove it from etcd: see ${formatRepairLink('a-member-will-never-come-back')}`;
   return { cause, next: [[`unless a pod is about to be created, ${check}, or undo a scale-down`], [remove]] };
 }
 

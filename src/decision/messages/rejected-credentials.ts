@@ -27,7 +27,8 @@ export function describeChangedCredentials(
   // suspended with kubectl.
   if (guard === null || guard.neverSawQuorum === true || guard.podsFrom === 'addresses') return null;
   const secretsAdvice = findSecretsAdvice(guard, situation.answers);
-  if (secretsAdvice !== null) return { why: 'Its TLS settings or its login have changed.', next: [[secretsAdvice]] };
+  if (secretsAdvice !== null)
+    return { why: 'Its TLS settings or its credentials have changed.', next: [[secretsAdvice]] };
   const rejectedSettings = new Set([...(situation.answers?.values() ?? [])].map(getRejectedSetting));
   const retry = ['then make its controller retry at once', formatRetryCommand(situation.target)] as const;
   if (rejectedSettings.has('tls') && guard.usesTls === true) {
@@ -36,10 +37,10 @@ export function describeChangedCredentials(
   }
   if (!rejectedSettings.has('login')) return null;
   return {
-    why: 'The login worked before, so the user or the password has changed, in etcd or in the Secret.',
+    why: 'Authentication worked before, so the user or the password has changed, in etcd or in the Secret.',
     next: [
       [`make spec.members.auth of EtcdGuard ${formatGuardName(context)} and etcd agree (see ${REPAIR_LINK})`],
-      ['if that takes a restart of etcd, suspend its EtcdGuard until that is done', formatSuspendCommand(guard)],
+      ['if that requires a restart of etcd, suspend its EtcdGuard until that is done', formatSuspendCommand(guard)],
       retry,
     ],
   };

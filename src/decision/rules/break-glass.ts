@@ -30,7 +30,9 @@ export function isBreakGlassActive(breakGlass: BreakGlass | null, nowMs: number)
 export const messages: RuleMessages = {
   message: (context) =>
     `Break-glass on ${getTargetName(context)}: "${context.situation.target.breakGlass?.reason?.trim() ?? ''}". Etcd was not asked.`,
-  warnings: (context) => [`etcd-guard lets ${getTargetName(context)} go unchecked: ${BREAK_GLASS_ANNOTATION} is set.`],
+  warnings: (context) => [
+    `etcd-guard allows deleting ${getTargetName(context)} without a check: ${BREAK_GLASS_ANNOTATION} is set.`,
+  ],
 };
 
 /**
@@ -39,7 +41,7 @@ export const messages: RuleMessages = {
  */
 export function describeInactiveBreakGlass({ target: { breakGlass }, nowMs }: Situation): string | null {
   const problems = breakGlass === null ? [] : findProblems(breakGlass, nowMs);
-  return problems.length === 0 ? null : `Its break-glass is not in force: ${problems.join('; ')}.`;
+  return problems.length === 0 ? null : `Its break-glass is not active: ${problems.join('; ')}.`;
 }
 
 /** Returns the command that activates break-glass on the target, given its existing annotations. */
@@ -66,7 +68,7 @@ function findProblems({ reason, until }: BreakGlass, nowMs: number): readonly st
 
 function findReasonProblems(reason: string | null): readonly string[] {
   if (reason === null) return [`${BREAK_GLASS_ANNOTATION}, which gives the reason, is missing`];
-  return reason.trim() === '' ? [`${BREAK_GLASS_ANNOTATION} is blank, but takes a reason`] : [];
+  return reason.trim() === '' ? [`${BREAK_GLASS_ANNOTATION} is blank, but requires a reason`] : [];
 }
 
 function findExpiryProblems(until: string, nowMs: number): readonly string[] {

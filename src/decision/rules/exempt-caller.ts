@@ -11,6 +11,8 @@ export const rule: Rule = {
 };
 
 export const messages: RuleMessages = {
-  message: (context) => `${getTargetName(context)} may go, whatever etcd says: policy.exempt names the caller.`,
-  warnings: (context) => [`etcd-guard lets ${getTargetName(context)} go unchecked: policy.exempt names the caller.`],
+  message: (context) => `${getTargetName(context)} can be deleted without a check: policy.exempt names the caller.`,
+  warnings: (context) => [
+    `etcd-guard allows deleting ${getTargetName(context)} without a check: policy.exempt names the caller.`,
+  ],
 };

@@ -10,7 +10,7 @@ export const rule: Rule = {
   id: 'known-down',
   reason: 'KnownDown',
   description:
-    'its container is down on a Ready node, or its node is out of service, and its member is silent; its data outlives it (in an unknown place: all its writable mounts do), or a quorum of healthy voters is left',
+    'its container is down on a Ready node, or its node is out of service, and its member is unreachable; its data outlives it (in an unknown place: all its writable mounts do), or a quorum of healthy voters is left',
   // If the pod's claim is deleted too, data may be lost, because the other members may lag behind this member. That
   // case is left to later rules, which require a proof.
   applies: (context) =>
@@ -23,7 +23,7 @@ export const garbageCollectionRule: Rule = {
   id: 'collected-after-pause',
   reason: 'KnownDown',
   description:
-    'it is down, the garbage collector deletes it after the custom resource that controls it, no pod of its etcd answers or is Ready, and `shutdown: Allow`',
+    'it is down, the garbage collector deletes it after the custom resource that controls it, no pod of its etcd cluster answers or is Ready, and `shutdown: Allow`',
   applies: (context) =>
     isKnownDown(context) &&
     context.situation.target.customOwner !== undefined &&
@@ -40,7 +40,7 @@ export const lostNodeRule: Rule = {
   id: 'lost-node',
   reason: 'KnownDown',
   description:
-    'its Node is not Ready, and its member is silent; no member names a leader, and its data outlives it, other than on a hostPath',
+    'its Node is not Ready, and its member is unreachable; no member names a leader, and its data outlives it, other than on a hostPath',
   applies: (context) => {
     if (context.situation.target.onLostNode !== true) return false;
     const stallCheck = isSilentOnLostNode(context) ? buildStallCheck(context) : null;

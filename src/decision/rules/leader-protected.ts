@@ -47,7 +47,7 @@ import { buildSettingsAdvice } from '../messages/unhealthy-member.ts';
 export const leader: Rule = {
   id: 'leader',
   reason: 'LeaderProtected',
-  description: 'its member is the confirmed leader, even if it is silent or reserved',
+  description: 'its member is the confirmed leader, even if it is unreachable or reserved',
   applies: isConfirmedLeader,
   outcome: handOffOrDeny,
 };
@@ -55,7 +55,7 @@ export const leader: Rule = {
 export const handOffTarget: Rule = {
   id: 'hand-off-candidate',
   reason: 'LeaderProtected',
-  description: 'leadership is being handed to it',
+  description: 'leadership is being transferred to it',
   applies: isHandOffTarget,
   outcome: () => deny('LeaderProtected'),
 };
@@ -63,7 +63,7 @@ export const handOffTarget: Rule = {
 export const namesItselfLeader: Rule = {
   id: 'names-itself-leader',
   reason: 'LeaderProtected',
-  description: 'its member names itself leader, and no proof confirms another leader',
+  description: 'its member names itself leader, and no quorum check confirms another leader',
   applies: (context) => {
     if (context.member?.namesItselfLeader !== true) return false;
     // The member may have just won an election. Protect it unless a proof shows that another member leads.
@@ -164,8 +164,8 @@ export const messages: RuleMessages = {
 function describeUnconfirmedLeader(context: RuleContext): PodDenial {
   const why =
     context.member?.namesItselfLeader === true
-      ? `${getTargetName(context)} claims to lead ${formatClusterName(context)}, and the others have not proven another leader.`
-      : `Leadership of ${formatClusterName(context)} is being handed to ${getTargetName(context)}.`;
+      ? `${getTargetName(context)} claims to lead ${formatClusterName(context)}, and the other voters have not confirmed another leader.`
+      : `Leadership of ${formatClusterName(context)} is being transferred to ${getTargetName(context)}.`;
   return { why: [why], next: [['retry in a few seconds']] };
 }
 
@@ -192,7 +192,7 @@ function describeConfirmedLeader(context: RuleContext): PodDenial {
       ],
       next: [
         buildSettingsAdvice(getTargetName(context), context) ?? [
-          'retry in a few seconds: if it is down, they elect another. If it goes on leading, check the network between it and etcd-guard',
+          'retry in a few seconds: if it is down, they elect another. If it remains the leader, check the network between it and etcd-guard',
         ],
       ],
     };
@@ -204,7 +204,7 @@ function describeAnsweringLeader(context: RuleContext, leaderClause: string, han
   if (context.view?.hasCorruptAlarmWithoutMember === true && context.guard !== null) {
     const { cause, buildAdvice } = CORRUPT_ALARM_WITHOUT_MEMBER;
     return {
-      why: [`${leaderClause}, and leadership is not handed off: ${cause}.`],
+      why: [`${leaderClause}, and leadership is not transferred: ${cause}.`],
       next: buildAdvice(context.guard),
     };
   }

@@ -42,10 +42,10 @@ function isSilentAndNotLeader({ situation, view, answer, candidateIds }: RuleCon
 }
 
 export const messages: RuleMessages = {
-  message: (context) => `${getTargetName(context)} ${describeCause(context)}: no etcd member goes with it.`,
+  message: (context) => `${getTargetName(context)} ${describeCause(context)}: deleting it stops no etcd member.`,
 };
 
 function describeCause({ situation: { target } }: RuleContext): string {
   if (target.mirror) return 'is the mirror of a static pod';
-  return target.unscheduled ? 'has never been scheduled' : 'has ended, and its member is silent';
+  return target.unscheduled ? 'has never been scheduled' : 'has ended, and its member does not answer';
 }

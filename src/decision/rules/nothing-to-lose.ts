@@ -12,7 +12,7 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'nothing-to-lose',
   reason: 'NothingToLose',
-  description: 'its member is silent or unhealthy, and enough other voters are healthy',
+  description: 'its member is unreachable or unhealthy, and enough other voters are healthy',
   applies: (context) => context.member?.health !== 'Healthy' && !hasTooFewVoters(context),
   outcome: () => allow('NothingToLose', { reserve: 'required' }),
 };

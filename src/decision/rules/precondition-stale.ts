@@ -9,7 +9,7 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'precondition-stale',
   reason: 'PreconditionStale',
-  description: 'the request asks for another pod of that name; the API server refuses it itself',
+  description: 'the request asks for another pod of that name; the API server rejects it itself',
   applies: ({ situation: { request, target } }) =>
     request.preconditionUid !== null && target.uid !== null && request.preconditionUid !== target.uid,
   outcome: () => allow('PreconditionStale', { reserve: 'no' }),
@@ -17,5 +17,5 @@ export const rule: Rule = {
 
 export const messages: RuleMessages = {
   message: (context) =>
-    `The request is for another pod of the name ${getTargetName(context)} (uid ${formatExcerpt(context.situation.request.preconditionUid ?? '?')}): the API server will refuse it.`,
+    `The request is for another pod of the name ${getTargetName(context)} (uid ${formatExcerpt(context.situation.request.preconditionUid ?? '?')}): the API server will reject it.`,
 };

@@ -33,7 +33,7 @@ import { allow, deny, type Rule, type RuleMessages } from './rule.ts';
 export const onlyVoterWarned: Rule = {
   id: 'only-voter-warned',
   reason: 'QuorumAtRisk',
-  description: 'it is the only voter, so no other member could lead or give a proof, and the policy is to warn',
+  description: 'it is the only voter, so no other member could lead or pass a quorum check, and the policy is to warn',
   applies: (context) => isOnlyVoter(context) && acceptsDowntime(context),
   outcome: () => allow('QuorumAtRisk', { reserve: 'ifPossible' }),
 };
@@ -97,16 +97,16 @@ function describeUnusedReservation(context: RuleContext, reservation: Reservatio
   const { request, target } = context.situation;
   const retry = `retry ${formatReservationExpiry(reservation)}`;
   if (request.restart === true) {
-    const why = `${getTargetName(context)} has to wait: it was allowed to restart or go ${formatReservationAge(reservation)}.`;
+    const why = `${getTargetName(context)} has to wait: its restart or deletion was allowed ${formatReservationAge(reservation)}.`;
     return { why: [why], next: [[retry]] };
   }
   // A reservation with `handOffTo` may be left from an interrupted hand-off. In that case no deletion was allowed.
   const history =
     reservation.handOffTo === null
       ? `The deletion of ${getTargetName(context)} was allowed ${formatReservationAge(reservation)}, but`
-      : `${getTargetName(context)} was to hand over leadership and go ${formatReservationAge(reservation)}, but that was cut short, or`;
+      : `${getTargetName(context)} was to be deleted after a leadership transfer ${formatReservationAge(reservation)}, but that was interrupted, or`;
   return {
-    why: [`${history} a PodDisruptionBudget or another webhook refused it.`],
+    why: [`${history} a PodDisruptionBudget or another webhook denied it.`],
     next: [[`look at the PDBs, and ${retry}`, `kubectl get pdb -n ${target.namespace}`]],
   };
 }

@@ -31,6 +31,6 @@ export const messages: RuleMessages = {
 
 /** Describes the target's role. The target can be the leader in a dry run, where leadership is not really moved. */
 function describeRole(context: RuleContext): string {
-  if (isConfirmedLeader(context)) return `leads ${formatClusterName(context)} but would hand over first`;
+  if (isConfirmedLeader(context)) return `leads ${formatClusterName(context)} but would transfer leadership first`;
   return `follows in ${formatClusterName(context)}`;
 }

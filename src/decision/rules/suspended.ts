@@ -5,7 +5,7 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const rule: Rule = {
   id: 'suspended',
   reason: 'Suspended',
-  description: 'each EtcdGuard that selects the pod has `spec.suspend`: its etcd is being shut down',
+  description: 'each EtcdGuard that selects the pod has `spec.suspend`: its etcd cluster is being shut down',
   applies: ({ situation: { guards } }) => guards.every((guard) => guard.suspended === true),
   // The whole cluster is shutting down, so a reservation would only block other deletions.
   outcome: () => allow('Suspended', { reserve: 'no' }),
@@ -28,8 +28,10 @@ export const statefulSetShutdown: Rule = {
 };
 
 export const messages: RuleMessages = {
-  message: (context) => `${getTargetName(context)} may go, whatever etcd says: ${describeShutdown(context)}.`,
-  warnings: (context) => [`etcd-guard lets ${getTargetName(context)} go unchecked: ${describeShutdown(context)}.`],
+  message: (context) => `${getTargetName(context)} can be deleted without a check: ${describeShutdown(context)}.`,
+  warnings: (context) => [
+    `etcd-guard allows deleting ${getTargetName(context)} without a check: ${describeShutdown(context)}.`,
+  ],
 };
 
 function describeShutdown(context: Parameters<typeof formatClusterName>[0]): string {

@@ -44,7 +44,7 @@ import { buildObstacleAdvice } from '../messages/obstacle.ts';
 export const notQueried: Rule = {
   id: 'not-asked',
   reason: 'Unverifiable',
-  description: 'out of time, or no ledger, before etcd could be asked',
+  description: 'time ran out, or the reservations were unavailable, before etcd could be queried',
   applies: ({ situation, view }) => situation.obstacle !== null && view === null,
   outcome: applyUnknownPolicy,
 };
@@ -62,7 +62,7 @@ export const onlyVoterHangs: Rule = {
   id: 'only-voter-hangs',
   reason: 'Unverifiable',
   description:
-    'it is the only pod of an etcd of one voter and shows no quorum, its data outlives it, and the policy is to warn',
+    'it is the only pod of a cluster of one voter and shows no quorum, its data outlives it, and the policy is to warn',
   applies: isHangingOnlyVoter,
   outcome: () => allow('Unverifiable', { reserve: 'ifPossible' }),
 };
@@ -134,7 +134,7 @@ export const leaderUnclear: Rule = {
 export const obstacle: Rule = {
   id: 'obstacle',
   reason: 'Unverifiable',
-  description: 'out of time, or no ledger, and allowing the deletion needs both',
+  description: 'time ran out or the reservations are unavailable, and allowing the deletion needs both',
   applies: ({ situation }) => situation.obstacle !== null,
   outcome: applyUnknownPolicy,
 };
@@ -142,7 +142,7 @@ export const obstacle: Rule = {
 export const unproven: Rule = {
   id: 'unproven',
   reason: 'Unverifiable',
-  description: 'deleting a voter needs a proof, and there is none',
+  description: 'deleting a voter requires a quorum check, which has not passed',
   applies: (context) => {
     const hasVoterToProve = context.remainingHealthyVoters.length + context.laggingVoters.length > 0;
     return context.situation.proof === null && hasVoterToProve
@@ -185,7 +185,7 @@ function describeAllowByPolicy(context: RuleContext): string {
     return `${allowed} (quorum: Warn) as the only voter of ${formatClusterName(context)}, although ${doubt}.`;
   if (mayLeaveOneOfSeveralClusters(context))
     return `${allowed} (quorum: Warn) because its data outlives it, although ${doubt}.`;
-  return `${allowed} (unknown: ${context.guard?.policy.unknown}), although ${formatClusterName(context)} could not be judged: ${doubt}.${describeNotInForce(context)}`;
+  return `${allowed} (unknown: ${context.guard?.policy.unknown}), although ${formatClusterName(context)} could not be checked: ${doubt}.${describeNotInForce(context)}`;
 }
 
 function describeUnverifiedAllow(context: RuleContext): string {
@@ -200,8 +200,8 @@ function describeUnverifiedAllow(context: RuleContext): string {
     return `${getTargetName(context)} is the only voter of ${formatClusterName(context)}, and may be hanging: ${'onHostPath' in data ? loss : 'its data stays, and etcd is down until its pod is back'} (policy quorum: Warn).`;
   }
   return context.guard?.policy.unknown === 'Allow'
-    ? `etcd-guard could not judge ${formatClusterName(context)} and lets ${getTargetName(context)} go by policy (unknown: Allow).`
-    : `EtcdGuard ${formatGuardName(context)} is not in force yet: it has never reached a quorum of its etcd, so ${getTargetName(context)} goes unjudged. kubectl describe etcdguard -n ${context.guard?.namespace} ${context.guard?.name} says why.`;
+    ? `etcd-guard could not check ${formatClusterName(context)}, and allows deleting ${getTargetName(context)} by policy (unknown: Allow).`
+    : `EtcdGuard ${formatGuardName(context)} is not enforcing yet: it has never reached a quorum, so ${getTargetName(context)} is deleted without a check. kubectl describe etcdguard -n ${context.guard?.namespace} ${context.guard?.name} says why.`;
 }
 
 function describeLastCopy(context: RuleContext): PodDenial | null {
@@ -210,7 +210,7 @@ function describeLastCopy(context: RuleContext): PodDenial | null {
   const summary = `${getTargetName(context)} may hold the last good copy of ${formatClusterName(context)}: ${risk.cause}.`;
   const verb = context.situation.target.data.kind === 'lost' ? 'would' : 'may';
   return {
-    why: [summary, describeDataAtRisk(context) || `That data ${verb} go with the pod.`],
+    why: [summary, describeDataAtRisk(context) || `That data ${verb} be deleted with the pod.`],
     next: risk.buildAdvice(context.guard),
   };
 }
@@ -259,7 +259,7 @@ function describeUnverifiedDenial(context: RuleContext): PodDenial {
 function describeNotInForce(context: RuleContext): string {
   if (context.guard?.policy.unknown === 'Allow') return '';
   const isConnected = context.view?.memberListState === 'conflicting';
-  return ` EtcdGuard ${formatGuardName(context)} refuses what it can't judge once it has seen a quorum of its etcd${isConnected ? '' : ': check spec.members'}.`;
+  return ` EtcdGuard ${formatGuardName(context)} will deny such requests once it has seen a quorum${isConnected ? '' : ': check spec.members'}.`;
 }
 
 function describeDoubt(context: RuleContext): string {

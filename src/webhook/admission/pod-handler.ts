@@ -31,7 +31,7 @@ export interface PodHandlerContext extends PodReviewContext {
 }
 
 const INTERNAL_ERROR_DENIAL =
-  'etcd-guard failed to judge this request, so it is refused. Next: retry; its log has the cause.';
+  'etcd-guard failed to evaluate this request, so it is denied. Next: retry; its log has the cause.';
 
 /** The reasons for allowing a request without having verified that etcd can spare the member. */
 const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Suspended', 'BreakGlass', 'ExemptCaller', 'Unverifiable']);

@@ -112,7 +112,7 @@ function renderIndexPage(version: string, unreadyReason: string | null): string 
 <p>Keeps etcd pods from being deleted while they lead or are needed for the quorum. Now: ${escapeHtml(state)}.</p>
 <dl>
 <dt><a href="metrics">/metrics</a></dt><dd>for Prometheus</dd>
-<dt><a href="readyz">/readyz</a></dt><dd>whether the webhook takes reviews</dd>
+<dt><a href="readyz">/readyz</a></dt><dd>whether the webhook accepts reviews</dd>
 <dt><a href="healthz">/healthz</a></dt><dd>whether this process is alive</dd>
 </dl>
 </body>

@@ -355,7 +355,7 @@ describe('deleting a StatefulSet without replicas that owns its PVCs', () => {
   test('is refused, and the refusal names both ways to proceed', async () => {
     expect(await answerTo(request)).toEqual(['Unverifiable']);
     expect(denial?.split('\n')).toEqual([
-      'Deleting StatefulSet etcd is refused: it has no replicas, but its PVCs would be deleted with it (persistentVolumeClaimRetentionPolicy).',
+      'Deleting StatefulSet etcd is denied: it has no replicas, but its PVCs would be deleted with it (persistentVolumeClaimRetentionPolicy).',
       'They may hold the only data of etcd cluster default/etcd.',
       'Next: to keep the PVCs, add --cascade=orphan.',
       'If you mean to delete the data, suspend its EtcdGuard, then retry:',

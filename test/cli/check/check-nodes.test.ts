@@ -51,10 +51,10 @@ test('does not count a member as gone when its eviction is denied', async () => 
   ]);
 });
 
-test('says that a member would go first, not that its deletion was allowed', async () => {
+test('says that a member would be evicted first, not that its deletion was allowed', async () => {
   const { pods } = await setUp(3).check('one', 'etcd-0', 'etcd-1', 'etcd-2');
   for (const { dryRun } of pods.slice(1)) {
-    expect(dryRun.message).toContain('etcd-1 would go first');
+    expect(dryRun.message).toContain('etcd-1 would be evicted first');
     expect(dryRun.message).not.toMatch(/was allowed|never deleted/);
   }
 });

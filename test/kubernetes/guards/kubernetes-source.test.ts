@@ -989,7 +989,7 @@ describe('when the API server fails', () => {
     expect(error).toBeInstanceOf(GuardSourceError);
     expect(error).toMatchObject({
       message:
-        'Refused, since etcd-guard can\'t find out what is guarded: missing permission "get" on them. Next: give etcd-guard that permission and retry.',
+        'Denied, since etcd-guard can\'t find out what is guarded: missing permission "get" on them. Next: give etcd-guard that permission and retry.',
     });
   });
 

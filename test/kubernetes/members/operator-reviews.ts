@@ -122,7 +122,7 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     expect(await review(webhook, name, OPERATOR)).toMatchObject({
       allowed: true,
       reason: 'ExemptCaller',
-      warnings: [expect.stringMatching(/^etcd's operator is not refused .*etcd-1/)],
+      warnings: [expect.stringMatching(/^etcd's operator is not denied .*etcd-1/)],
     });
     expect(listReservedPods()).toEqual(['etcd-1']);
     expect(accessReviews).toHaveLength(3);

@@ -176,14 +176,14 @@ describe('a review records an Event', () => {
   });
 
   test('on the pod when the EtcdGuards could not be read', async () => {
-    const source = failingSource(new GuardSourceError('Refused, since the API server is away.'));
+    const source = failingSource(new GuardSourceError('Denied, since the API server is away.'));
     expect((await reviewWithEvents(source, deleteReview('etcd-0'))).told).toStrictEqual([
       {
         involvedObjects: [POD],
         type: 'Warning',
         reason: 'InternalError',
         action: 'Refused',
-        message: 'Delete of etcd-0 by alice refused: Refused, since the API server is away.',
+        message: 'Delete of etcd-0 by alice refused: Denied, since the API server is away.',
       },
     ]);
   });

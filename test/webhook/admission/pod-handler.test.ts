@@ -16,7 +16,7 @@ import { deleteReview, evictionReview } from '../../harness/guard-process.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const files = createSource(new FakeEtcd(PODS), loadedGuard({ pods: PODS }));
-const away = new GuardSourceError('Refused, since the API server is away.');
+const away = new GuardSourceError('Denied, since the API server is away.');
 const rejecting: GuardSource = { read: () => Promise.reject(away) };
 
 const ALLOWED = { allowed: true };

@@ -228,7 +228,7 @@ describe('a hand-off', () => {
     await vi.advanceTimersByTimeAsync(100);
     const candidate = await settle(judge(source, deletion('etcd-1')));
     expect(formatOutcome(candidate)).toBe('deny LeaderProtected');
-    expect(candidate.verdict.message).toMatch(/being handed to etcd-1/);
+    expect(candidate.verdict.message).toMatch(/being transferred to etcd-1/);
     expect(await getOutcome(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
     expect(await getOutcome(source, deletion('etcd-0'))).toBe('deny LeaderProtected');
     await settle(underWay);

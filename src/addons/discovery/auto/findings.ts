@@ -39,7 +39,7 @@ export const UNPROTECTED_MESSAGES = {
   SystemNamespace: ({ namespace }) => `namespace ${namespace} is never protected. Run it in a namespace of its own.`,
   LabelRemoved: ({ namespace }, labelValue) =>
     labelValue === ''
-      ? `the label of its namespace was removed, and could not be put back yet. If a tool keeps removing it, add ${PROTECT_LABEL}: auto to the tool's manifest of the namespace. To opt out, set it to disabled. If a policy refuses it, set it yourself: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto`
+      ? `the label of its namespace was removed, and could not be put back yet. If a tool keeps removing it, add ${PROTECT_LABEL}: auto to the tool's manifest of the namespace. To opt out, set it to disabled. If a policy denies that, set it yourself: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto`
       : `its namespace has ${PROTECT_LABEL}=${labelValue}, which is not auto, enabled or disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto --overwrite`,
   TooManyGuards: (etcd) =>
     `its namespace has as many EtcdGuards as --auto-protect-limit allows. Raise the limit, or run: ${formatInitCommand(etcd)}`,
@@ -145,7 +145,7 @@ export function buildGuardRemovedEvent(involvedObject: ObjectReference, cause: s
 
 /** Builds the Event for claims that auto-protect has left without deletion protection. */
 export function buildProtectionEndedEvent(involvedObject: ObjectReference, claims: readonly string[], cause: string) {
-  const message = `Deletion protection of ${formatNames(claims)} has ended: ${cause}. A deletion that it refused earlier goes through when it is retried.`;
+  const message = `Deletion protection of ${formatNames(claims)} has ended: ${cause}. A deletion that it denied earlier succeeds when it is retried.`;
   return {
     involvedObjects: [involvedObject],
     type: 'Warning',

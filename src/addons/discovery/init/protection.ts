@@ -103,7 +103,7 @@ const BUDGET_NOTE = 'gets a PodDisruptionBudget, which keeps its quorum in drain
 /** Returns why no EtcdGuard can protect the cluster, or null if one can. */
 function findObstacle({ members, selector }: DiscoveredCluster, namespace: EtcdNamespace): string | null {
   if (members.some(({ pod }) => pod.mirror)) {
-    return 'static pods, which the kubelet runs from files on their nodes: deleting one stops nothing, so there is nothing to refuse';
+    return 'static pods, which the kubelet runs from files on their nodes: deleting one stops nothing, so there is nothing to deny';
   }
   if (namespace.name === 'kube-system') return describeExcludedNamespace(namespace);
   if (namespace.name === 'etcd-guard') {

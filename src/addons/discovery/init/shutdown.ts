@@ -19,7 +19,7 @@ export function proposeShutdown(
 ): { readonly isAllowed: boolean; readonly note: string } | null {
   const suspendCommand = formatSuspendCommand({ name, namespace });
   if (isOwnedByOperator(members[0].object)) {
-    const note = `an operator creates its pods: that operator is warned, not refused (shutdown: Allow); otherwise it could never pause this etcd. The garbage collector is refused, so before you delete this etcd, run: ${suspendCommand}`;
+    const note = `an operator creates its pods: that operator is warned, not denied (shutdown: Allow); otherwise it could never pause this etcd. Deletions by the garbage collector are denied, so before you delete this etcd, run: ${suspendCommand}`;
     return { isAllowed: true, note };
   }
   const [tool] = statefulSets.flatMap((statefulSet) => findTool(statefulSet) ?? []);
@@ -28,7 +28,7 @@ export function proposeShutdown(
     const note = `${tool} manages its StatefulSet, and its data outlives the StatefulSet: deleting it or scaling it to 0 is allowed with a warning (shutdown: Allow); otherwise an uninstall would stop halfway`;
     return { isAllowed: true, note };
   }
-  const note = `${tool} manages its StatefulSet, and its data may be deleted with it: an uninstall is refused halfway. Before you uninstall, run: ${suspendCommand}`;
+  const note = `${tool} manages its StatefulSet, and its data may be deleted with it: an uninstall would be denied halfway. Before you uninstall, run: ${suspendCommand}`;
   return { isAllowed: false, note };
 }
 

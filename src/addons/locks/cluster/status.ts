@@ -86,7 +86,7 @@ function buildInForceCondition({
   if (enforcementGap !== null) return enforcementGap;
   return enforcement === 'Warn'
     ? buildTrueCondition('Warns', 'changes by others are allowed with a warning')
-    : buildTrueCondition('Enforced', 'changes by others are refused');
+    : buildTrueCondition('Enforced', 'changes by others are denied');
 }
 
 /**

@@ -20,7 +20,7 @@ import { ExpectedError } from '../../../text/error.ts';
 const FLUSH_TIMEOUT_MS = 2_000;
 
 const INTERNAL_ERROR_MESSAGE =
-  'etcd-guard failed to check this request against the ExclusiveLocks here, so it is refused. Next: retry; its log has the cause.';
+  'etcd-guard failed to check this request against the ExclusiveLocks here, so it is denied. Next: retry; its log has the cause.';
 
 type LocksContext = Pick<AddOnContext, 'recordEvent' | 'metrics' | 'log'> & {
   readonly api: KubernetesApi;

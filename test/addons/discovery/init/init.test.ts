@@ -124,7 +124,7 @@ describe('etcd-guard init', () => {
 
   test('warns that a drain loses all data of a single member without a volume', async () => {
     const { err } = await run(new FakeKubernetes(...buildPods(PLAIN_FLAGS, { names: ['etcd-0'] })));
-    expect(err).toContain("so a drain of its node takes all of etcd's data");
+    expect(err).toContain("so a drain of its node deletes all of etcd's data");
     expect((await runWithStatefulSet({}, {})).err).not.toContain('on no volume');
   });
 
@@ -224,7 +224,7 @@ describe('etcd-guard init', () => {
       ),
       {},
       `default/etcd-a: etcd (etcd-a, etcd-b), plain HTTP
-  static pods, which the kubelet runs from files on their nodes: deleting one stops nothing, so there is nothing to refuse
+  static pods, which the kubelet runs from files on their nodes: deleting one stops nothing, so there is nothing to deny
 etcd-guard: no etcd to protect in namespace default (-A for all)
 `,
     ],
@@ -250,8 +250,8 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
     const LOCAL = ALONE.replace('http://[::]', 'unix:///run/etcd.sock,http://127.0.0.1');
 
     test.each<[string, string, ConnectionTestResult, string]>([
-      ['each pod may be a separate etcd', ALONE, INCONCLUSIVE, 'each of its pods runs an etcd of its own'],
-      ['each pod is a separate etcd', ALONE, reachedResult(1), 'each of its pods runs an etcd of its own'],
+      ['each pod may be a separate etcd', ALONE, INCONCLUSIVE, 'each of its pods runs a separate etcd cluster'],
+      ['each pod is a separate etcd', ALONE, reachedResult(1), 'each of its pods runs a separate etcd cluster'],
       [
         'its members report several clusters',
         PLAIN_FLAGS,

@@ -168,7 +168,7 @@ describe('a change that can’t be judged', () => {
     const { handle, told, api } = handler();
     api.fault = () => new ApiError(code, 'it went wrong');
     const message: unknown = expect.stringContaining(
-      `Refused, since etcd-guard can't find out which ExclusiveLocks there are in default: it went wrong. ${helps}`,
+      `Denied, since etcd-guard can't find out which ExclusiveLocks there are in default: it went wrong. ${helps}`,
     );
     expect(await handle(review())).toMatchObject({
       body: { response: { allowed: false, status: { code: 500, message } } },
