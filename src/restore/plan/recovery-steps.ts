@@ -117,7 +117,9 @@ function describeCommands({ unreachable, isParallel, survivor }: Recovery, targe
       : []),
   ];
   const commands = [...save, ...changes].map((command) => `     ${command}`).join(' &&\n');
-  return [`Run these commands. They:\n${effects.map((effect) => `   - ${effect}\n`).join('')}\n${commands}\n`];
+  return [
+    `Run these commands. If one fails, repeat only that one and those after it. They:\n${effects.map((effect) => `   - ${effect}\n`).join('')}\n${commands}\n`,
+  ];
 }
 
 /** A new, empty member is not Ready before the restore, and would hold up the pods after it. */
