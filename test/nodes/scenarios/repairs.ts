@@ -122,7 +122,7 @@ async function restoreToOneMember(stage: Stage, survivor: string): Promise<void>
 
   const [file = ''] = terminal.listFiles();
   await terminal.follow('shrink');
-  await (survivor === 'etcd-0' ? terminal.follow('single') : terminal.follow('other', { POD: survivor, FILE: file }));
+  await (survivor === 'etcd-0' ? terminal.follow('single') : terminal.follow('other', { FILE: file }));
   await writer.awaitWrite();
   await writer.verify(['etcd-0']);
 
