@@ -8,6 +8,8 @@ import { ROOT, run } from './programs.ts';
 
 const BUILD = join(FOLDER, 'build');
 const BIN = join(FOLDER, 'bin');
+/** Each takes 10 s, and the API server drops its idle connections after 90 s. */
+const MAX_TRIES = 10;
 let built: Promise<void> | undefined;
 
 async function install(): Promise<void> {
@@ -28,9 +30,25 @@ export class Terminal {
     mkdirSync(this.#directory);
   }
 
-  /** Returns the output. Throws unless the commands end with this exit code. */
-  async paste(commands: string, expectedCode = 0): Promise<string> {
+  /**
+   * Returns the output, and throws if a command fails. As the page says, it repeats a command whose review went to a
+   * replica on a lost node.
+   */
+  async paste(commands: string): Promise<string> {
     await (built ??= install());
+    const outputs: string[] = [];
+    for (const command of commands.split('&&\n')) {
+      let result = await this.#run(command);
+      for (let tries = 1; tries < MAX_TRIES && result.all.includes('failed calling webhook'); tries++)
+        result = await this.#run(command);
+      const { exitCode, all } = result;
+      assert.equal(exitCode, 0, `${command} ended with ${exitCode}:\n${all}`);
+      outputs.push(all);
+    }
+    return outputs.join('\n');
+  }
+
+  async #run(commands: string) {
     log(`$ ${commands}`);
     const child = execa('bash', ['-c', commands], {
       cwd: this.#directory,
@@ -41,8 +59,7 @@ export class Terminal {
     });
     for await (const line of child.iterable({ from: 'all' })) log(line);
     const { exitCode, all } = await child;
-    assert.equal(exitCode, expectedCode, `${commands} ended with ${exitCode}:\n${all}`);
-    return all;
+    return { exitCode, all };
   }
 
   /** Pastes the block of the page that has this name, with its words in capitals replaced. */

@@ -152,7 +152,7 @@ function listDeletions(unreachable: readonly Unreachable[], { kubectl }: Target)
       [...claimNames.map((name) => `pvc/${name}`), ...pods.map((pod) => `pod/${pod}`)],
       breakGlass,
     ),
-    ...format('delete pvc', claimNames, '--wait=false'),
+    ...format('delete pvc', claimNames, '--ignore-not-found --wait=false'),
     ...format('delete node', nodes, '--ignore-not-found'),
     ...format('delete pod', pods, '--force --ignore-not-found --wait=false'),
   ];
