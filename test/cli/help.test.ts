@@ -17,6 +17,10 @@ describe.each([...COMMANDS])('help of %s', (name, { options }) => {
     expect(options.filter(({ description }) => !/^[^(]/.test(description))).toEqual([]);
   });
 
+  test('begins the description of each mode on a new line', () => {
+    expect(text).not.toMatch(/\S *(direct|webhook|healthy): /);
+  });
+
   test('lists all choices of each option', () => {
     for (const { choices = [] } of options) {
       for (const value of choices) expect(text).toContain(value);
@@ -40,13 +44,16 @@ test.each([null, ...COMMANDS.keys()])('the help of %s fits in 100 columns', (top
 test.each([
   ['status', ['--watch', '--namespace', '--guards'], ['--kubeconfig', '--as', '--user', '--token']],
   ['restore', ['--from', '--namespace', '--user'], ['--kubeconfig', '--context', '--as']],
-  ['serve', ['--kubeconfig', '--listen'], []],
 ])('the help of %s lists its own options before the connection options', (name, own, connection) => {
   const sections = formatHelp(name).split('\n\n');
   const listFlags = (title: string) =>
     sections.find((section) => section.startsWith(title))?.match(/(?<=^ {2}(?:-\w, )?)--[\w-]+/gm) ?? [];
   expect(listFlags('Options:')).toEqual(expect.arrayContaining(own));
-  expect(listFlags('Connection options')).toEqual(connection.length === 0 ? [] : expect.arrayContaining(connection));
+  expect(listFlags('Connection options')).toEqual(expect.arrayContaining(connection));
+});
+
+test('the help of serve has no empty section for connection options', () => {
+  expect(formatHelp('serve').match(/^.*options.*:$/gim)).toEqual(['Options:']);
 });
 
 test('the last example of completion writes an executable for kubectl', async ({ onTestFinished }) => {

@@ -420,7 +420,7 @@ describe('an invalid command line', () => {
     [
       'check pvc/x --as ann --as-group a --as-group b',
       "expected a pod, not a PVC ('x')",
-      'this command checks whether x may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x --as=ann --as-group=a --as-group=b',
+      'this command checks whether x can be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x --as=ann --as-group=a --as-group=b',
     ],
     ['check etcd-0 -A', "--all-namespaces is for nodes: give the pod's namespace with -n"],
     ['check node/a pod/b', "expected a node, not a pod ('b')"],
@@ -433,12 +433,12 @@ describe('an invalid command line', () => {
     [
       'check pvc/x',
       "expected a pod, not a PVC ('x')",
-      'this command checks whether x may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x',
+      'this command checks whether x can be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x',
     ],
     [
       '--context=a;b check statefulset.apps etcd -n shop',
       "expected a pod, not a StatefulSet ('etcd')",
-      "this command checks whether etcd may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server sts/etcd --namespace=shop --context='a;b'",
+      "this command checks whether etcd can be deleted, and deletes nothing:\n  kubectl delete --dry-run=server sts/etcd --namespace=shop --context='a;b'",
     ],
     ['status --__proto__=x', "unknown option '--__proto__'"],
     ['status --__proto__ --constructor', "unknown option '--__proto__'", "unknown option '--constructor'"],

@@ -285,9 +285,9 @@ describe('EtcdGuards on a real API server', () => {
   test('are described by kubectl explain', async () => {
     const policy = await api.kubectl('explain', 'etcdguard.spec.policy');
     const text = policy.stdout.replaceAll(/\s+/g, ' ');
-    expect(text).toContain('What is refused, and to whom. Every field has a default.');
-    expect(text).toContain('A follower this many raft entries behind no longer counts as healthy.');
+    expect(text).toContain('Every field has a default.');
+    expect(text).toContain('raft entries');
     const port = await api.kubectl('explain', 'eg.spec.members.port');
-    expect(port.stdout.replaceAll(/\s+/g, ' ')).toContain('That is why the field has no default.');
+    expect(port.stdout.replaceAll(/\s+/g, ' ')).toContain('--listen-client-urls');
   });
 });

@@ -1,4 +1,5 @@
 import { execa } from 'execa';
+import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
@@ -59,6 +60,14 @@ describe('options that override the kubeconfig, beside kubectl', () => {
     ['config', '--cluster=untrusted --insecure-skip-tls-verify=false', /to.verify|self.signed/i],
     ['config', '--tls-server-name=other', /not other|altname/i],
     ['', '-s SERVER --certificate-authority=ca.crt --token=TOKEN', 'User "system:serviceaccount:default:ci"'],
+    ['/dev/null', '-s SERVER --certificate-authority=ca.crt --token=TOKEN', 'User "system:serviceaccount:default:ci"'],
+    ['missing', '-s SERVER --certificate-authority=ca.crt --token=TOKEN', 'User "system:serviceaccount:default:ci"'],
+    ['', '--kubeconfig=missing -s SERVER --token=TOKEN', 'no such file'],
+    [
+      '',
+      '-s SERVER --certificate-authority=ca.crt --token=expired',
+      /You must be logged in|Log in to the cluster again/,
+    ],
   ])("KUBECONFIG='%s' %s", async (KUBECONFIG, line, expected) => {
     const flags = line.replace('SERVER', api.server).replace('TOKEN', token).split(' ');
     const run = execa({ cwd: home.path, env: { HOME: home.path, KUBECONFIG }, extendEnv: false, reject: false });
@@ -66,5 +75,36 @@ describe('options that override the kubeconfig, beside kubectl', () => {
     expect(kubectl.stderr).toMatch(expected);
     const ours = await run(process.execPath, [inject('program'), 'check', 'etcd-0', ...flags]);
     expect(ours.stderr).toMatch(expected);
+  });
+
+  test('kubectl proxy passes --as on, together with the groups of the kubeconfig', async ({ onTestFinished }) => {
+    const kubectl = requireBinary('kubectl', api.binaries);
+    const port = await findFreePort();
+    const proxy = execa(kubectl, ['proxy', `--port=${port}`, `--kubeconfig=${api.kubeconfig}`], { reject: false });
+    onTestFinished(async () => {
+      proxy.kill();
+      await proxy;
+    });
+    await once(proxy.stdout, 'data');
+    // With this group, a pod that does not exist is reported as missing instead of forbidden.
+    await api.kubectl('create', 'clusterrole', 'pod-reader', '--verb=get', '--resource=pods');
+    await api.kubectl('create', 'clusterrolebinding', 'sre', '--clusterrole=pod-reader', '--group=sre');
+    const KUBECONFIG = join(home.path, 'proxied');
+    const config = {
+      clusters: [{ name: 'proxy', cluster: { server: `http://127.0.0.1:${port}` } }],
+      users: [{ name: 'me', user: { token, as: 'ann', 'as-groups': ['sre'] } }],
+      contexts: [{ name: 'main', context: { cluster: 'proxy', user: 'me' } }],
+      'current-context': 'main',
+    };
+    await writeFile(KUBECONFIG, JSON.stringify(config));
+    const run = execa({ env: { HOME: home.path, KUBECONFIG }, extendEnv: false, reject: false });
+    const readErrors = async (...flags: readonly string[]) => [
+      (await run(kubectl, ['get', 'pod', 'etcd-0', ...flags])).stderr,
+      (await run(process.execPath, [inject('program'), 'check', 'etcd-0', ...flags])).stderr,
+    ];
+    await expect
+      .poll(() => readErrors('--as=bob'), { timeout: 30_000 })
+      .toEqual([expect.stringContaining('not found'), expect.stringContaining('there is no pod etcd-0')]);
+    for (const error of await readErrors('--as=bob', '--as-group=dev')) expect(error).toContain('User "bob"');
   });
 });

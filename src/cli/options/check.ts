@@ -43,7 +43,9 @@ For nodes, the exit code is the highest of any pod.
     '--eviction': 'check an eviction, as kubectl drain sends it, instead of a deletion',
     '-o, --output FORMAT': ['text, json or yaml', { choices: OUTPUTS, default: 'text' }],
     '--via MODE': [
-      'auto: try direct, and use webhook if that is inconclusive\\\\ndirect: query etcd, and decide here as the webhook would\\\\nwebhook: send the deletion or eviction to the API server as a dry run; requires permission to delete POD',
+      `auto: try direct, and use webhook if that is inconclusive
+direct: query etcd, and decide here as the webhook would
+webhook: send the deletion or eviction to the API server as a dry run; requires permission to delete POD`,
       VIA_OPTION,
     ],
     ...GUARDS_OPTIONS,
@@ -65,7 +67,7 @@ function suggestDryRun({ kind, name }: ObjectArgument, args: Arguments): string 
   const flags = [...namespace, ...formatAccessFlags(args)];
   // The dry run comes before the name, so that a line that is copied in part deletes nothing.
   const command = ['kubectl delete --dry-run=server', `${kind.shortName}/${name}`, ...flags].join(' ');
-  return `this command checks whether ${name} may be deleted, and deletes nothing:\n  ${command}`;
+  return `this command checks whether ${name} can be deleted, and deletes nothing:\n  ${command}`;
 }
 
 function parsePodCheck(args: Arguments) {

@@ -40,7 +40,9 @@ EtcdGuard. --watch exits with 130 on Ctrl-C, and with 143 on SIGTERM.
     '-w, --watch':
       'refresh every second until interrupted. On a terminal, the table is redrawn in place, and a new leader is highlighted. Otherwise the table is printed once, followed by a line for each change. With json or yaml, each change prints a new document',
     '--via MODE': [
-      'auto: query etcd; if no member is reachable from here, show the stored status of the EtcdGuard\\ndirect: only query etcd\\nwebhook: show the stored status, and check each pod with a server-side dry run, which deletes nothing',
+      `auto: query etcd; if no member is reachable from here, show the stored status of the EtcdGuard
+direct: only query etcd
+webhook: show the stored status, and check each pod with a server-side dry run, which deletes nothing`,
       VIA_OPTION,
     ],
     ...GUARDS_OPTIONS,

@@ -181,9 +181,11 @@ export class ErrorThrottle {
 
   /** True if the error should be printed now. Pass null after a successful poll. */
   shouldPrint(failure: string | null, nowMs: number): boolean {
-    const isRepeat = failure === this.#lastFailure && nowMs - this.#printedAtMs < REPEAT_MS;
+    // The frames of a stack trace below the first line vary with timing.
+    const firstLine = failure?.split('\n', 1)[0] ?? null;
+    const isRepeat = firstLine === this.#lastFailure && nowMs - this.#printedAtMs < REPEAT_MS;
     if (!isRepeat) {
-      this.#lastFailure = failure;
+      this.#lastFailure = firstLine;
       this.#printedAtMs = nowMs;
     }
     return failure !== null && !isRepeat;

@@ -20,3 +20,9 @@ test('prints an error at once, when it changes, when it comes back, and every te
   ).filter(([atMs, words]) => trouble.shouldPrint(words, atMs));
   expect(told.map(([atMs]) => atMs)).toEqual([1_000, 3_000, 13_000, 23_000, 25_000]);
 });
+
+test('treats an error as repeated when only the frames of its stack trace differ', () => {
+  const throttle = new ErrorThrottle();
+  expect(throttle.shouldPrint('x is undefined\n    at poll', 0)).toBe(true);
+  expect(throttle.shouldPrint('x is undefined\n    at poll\n    at runNextTicks', 1_000)).toBe(false);
+});
