@@ -8,6 +8,7 @@ import { ROOT } from '../deploy/manifests.ts';
 import { findHelmBinary } from '../harness/helm.ts';
 import { readPage } from '../harness/installation-pages.ts';
 import { createTemporaryDirectory } from '../harness/reaper.ts';
+import { requireBinary } from '../harness/require-binary.ts';
 
 const QUERIES = Array.from(
   readPage('docs/observability.md').matchAll(/```\n(jq [\s\S]+?)```/g),
@@ -48,6 +49,7 @@ function buildAuditEvent(webhook: string, decision: string, reason: string) {
 }
 
 async function runQueries(events: readonly object[]): Promise<readonly string[]> {
+  requireBinary('jq');
   const directory = await createTemporaryDirectory('audit-queries');
   onTestFinished(() => directory.remove());
   await writeFile(join(directory.path, 'audit.log'), events.map((event) => JSON.stringify(event)).join('\n'));
