@@ -6,7 +6,7 @@ import { copyFile, mkdir, open, readdir, readFile, writeFile } from 'node:fs/pro
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { openSnapshot } from '../../src/restore/io/files.ts';
+import { CHECKSUM_BYTES, openSnapshot } from '../../src/restore/io/files.ts';
 import { runProcess } from '../../src/restore/io/process.ts';
 import { Shell } from '../../src/restore/io/shell.ts';
 import { createTrials } from '../../src/restore/io/trials.ts';
@@ -122,7 +122,10 @@ describe.each([
       tail: { memberId: member.id },
     });
     expect(await trials.examine()).toMatchObject({ revision: 4, keys: 3 });
-    expect(await openSnapshot((await trials.save()).path)).toMatchObject({ format: 'snapshot' });
+    const { bytes = 0 } = await trials.examine();
+    const saved = await openSnapshot((await trials.save()).path);
+    expect(saved).toMatchObject({ format: 'snapshot', bytes: bytes + CHECKSUM_BYTES });
+    expect(await trials.examine()).toMatchObject({ revision: 4, keys: 3 });
 
     const original = await hashDirectory(member.dataDir);
     const replayed = await trials.replayInPlace(layout);

@@ -8,7 +8,7 @@ const LIST = { kind: 'list' } as const;
 const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
 
 test.each<[string, Setting, string]>([
-  ['too little room', { roomForCopies: 1.5 }, 'kv-2 has 290 MiB free, and needs 337 MiB'],
+  ['too little room', { roomForCopies: 1.5 }, 'kv-2 has 290 MiB free, and needs at least 305 MiB'],
   ['too small a quota', { quotaBytes: DATABASE_BYTES / 2 }, '--quota-backend-bytes'],
   ['a member outside the StatefulSet', { outsider: 'responds' }, 'http://other-0'],
   ['such a member, while its own are down', { outsider: 'responds', crashing: ['kv-0', 'kv-1', 'kv-2'] }, 'other-0'],
@@ -99,7 +99,7 @@ test('a source under writes is rejected before the stop if no pod has room to re
   const world = new World({ roomForCopies: 2, lacksInPod: 'no-room', hasNoScratchPod: true });
   const { exitCode, said } = await runCommand(world, FROM_MEMBER);
   expect([exitCode, world.stops]).toEqual([1, 0]);
-  expect(said).toContain('kv-0 has 340 MiB free, and needs 437 MiB');
+  expect(said).toContain('kv-0 has 340 MiB free, and needs at least 437 MiB');
 });
 
 test('a healthy etcd whose root has no password is not stopped without --force', async () => {

@@ -290,9 +290,11 @@ replay() {
 append() { try truncate -s "$2" "$1"; echo "$3" | try xxd -r -p >>"$1"; }
 adopt() { [ -f staged/member/snap/db ] || fail 11 'it has no member/snap/db'; try mv staged/member/snap/db db; rm -rf staged archive; }
 
-# Makes a snapshot of the database, unless it is one.
+# Makes a snapshot of the database, unless it is one. That leaves out what bbolt has preallocated.
 seal_db() {
   [ $(($(size db) % 512)) -eq 0 ] || return 0
+  used="$(status | field Size)"
+  try truncate -s "$used" db
   sum="$(try sha256sum db)"
   echo "${sum%% *}" | on_files xxd -r -p >>db
 }

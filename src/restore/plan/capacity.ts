@@ -39,9 +39,9 @@ export function findReplayShortage(room: Room, copyBytes: number): number | null
 /** bbolt grows its file by up to this much more than it uses. */
 const PREALLOCATED_BYTES = 16 * 2 ** 20;
 
-/** Returns the least that a database in a file of this size counts towards the quota. */
+/** Returns the least that a database uses of a file of this size. */
 export function estimateUsedBytes(fileBytes: number): number {
-  return fileBytes - PREALLOCATED_BYTES;
+  return Math.max(0, fileBytes - PREALLOCATED_BYTES);
 }
 
 /** Refuses a source with which etcd would take no writes. Returns a warning if that is only likely. */

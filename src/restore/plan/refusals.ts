@@ -151,7 +151,7 @@ If the restore saved .tar files, run --undo in their directory. Otherwise ${refu
 }
 
 function formatShortage({ pod, freeBytes, neededBytes }: Shortage): string {
-  return `  ${pod} has ${formatBytes(freeBytes)} free, and needs ${formatBytes(neededBytes)}`;
+  return `  ${pod} has ${formatBytes(freeBytes)} free, and needs at least ${formatBytes(neededBytes)}`;
 }
 
 /** A copy of the pod gets its volumes, but not its labels or probes, and needs no space on them. */

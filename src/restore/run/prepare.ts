@@ -1,10 +1,11 @@
 /* Checks the source and asks the user, while etcd is still untouched. */
+import { estimateUsedBytes } from '../plan/capacity.ts';
 import type { RestoreRecord } from '../plan/record.ts';
 import { getCommitted, isCorrupt, type Contents } from '../plan/source.ts';
 import { askMember, mustBeReadNow } from './ask.ts';
 import { checkFreeSpace, checkMembership, checkSourceSize } from './checks.ts';
 import { confirmRestore } from './confirm.ts';
-import { failedWith, type Volume } from './ports.ts';
+import { failedWith, type LocalFile, type Volume } from './ports.ts';
 import { copyMember, explainChange, hasUnappliedWrites, keepCopy } from './save.ts';
 import type { Copy, Session } from './session.ts';
 import { checkHasData, checkSource, getNewRevision, proveSource, toTaken } from './source.ts';
@@ -19,10 +20,11 @@ export interface Prepared {
 export async function prepare(session: Session, source: string): Promise<Prepared> {
   const { request } = session;
   const member = session.volumes.find(({ pod }) => pod === source);
-  await checkFreeSpace(session, await measureSource(session, member));
+  const fileBytes = await measureSource(session, member);
+  await checkFreeSpace(session, estimateUsedBytes(fileBytes));
   const survey = await surveyVolumes(session);
   const contents = await checkSource(session, source, survey);
-  const quotaWarning = checkSourceSize(session, contents, await measureSource(session, member));
+  const quotaWarning = checkSourceSize(session, contents, fileBytes);
   const oldMembers = await checkMembership(session, contents, survey.volumes);
   const copy = await copySource(session, member, contents);
   const file = copy?.file ?? session.givenSnapshot;
@@ -43,21 +45,21 @@ export async function prepare(session: Session, source: string): Promise<Prepare
     taken: toTaken(copy, file),
     proof: proof ?? undefined,
   };
-  const sourceBytes = await measureSource(session, member, file);
-  // The source may have grown, and its size is exact now.
+  // The size is more exact now, and the members may have taken room meanwhile.
+  const sourceBytes = getSourceBytes(file, latest, fileBytes);
   await checkFreeSpace(session, sourceBytes);
   await confirmRestore(session, { record, source: latest, file, sourceBytes, quotaWarning });
   if (copy !== null) await keepCopy(session, copy, session.getFileName(source, request.run, 'db'));
   return { record, survey };
 }
 
-/** Returns the size of the source's database. That of an archive is known only once it has been replayed. */
-async function measureSource(
-  session: Session,
-  member: Volume | undefined,
-  file = session.givenSnapshot,
-): Promise<number> {
-  return file?.bytes ?? (await member?.measureDatabase()) ?? 0;
+/** Returns the size of the source's file. That of an archive's database is known only once it has been replayed. */
+async function measureSource({ givenSnapshot }: Session, member: Volume | undefined): Promise<number> {
+  return givenSnapshot?.bytes ?? (await member?.measureDatabase()) ?? 0;
+}
+
+function getSourceBytes(snapshot: LocalFile | null, { bytes }: Contents, fileBytes: number): number {
+  return snapshot?.bytes ?? bytes ?? fileBytes;
 }
 
 /** A source that runs and could not be read may follow the leader that the others name. */
