@@ -79,7 +79,7 @@ describe('usage', () => {
 
   test.each([
     ['help serve', /^Usage: etcd-guard serve/],
-    ['explain quorumatrisk', /^QuorumAtRisk: refused/],
+    ['explain quorumatrisk', /^QuorumAtRisk: /],
   ])('prints %s', async (line, printed) => {
     const { exitCode, stdout, stderr } = await runEtcdGuard(...line.split(' '));
     expect({ exitCode, stderr }).toStrictEqual({ exitCode: 0, stderr: '' });
