@@ -9,7 +9,7 @@ import { look } from './look.ts';
 import { hold } from './promises.ts';
 import type { Site, Sites } from './site.ts';
 import { TRANSFERS } from './transfers.ts';
-import { crashMembers, createVolumes } from './volumes.ts';
+import { crashMembers, createVolumes, fillVolume, listFiles } from './volumes.ts';
 
 const ROUNDS = [0, 1, 2];
 const LARGE = { keys: 600_000, keysPerWrite: 2_000, valueBytes: 360, memoryLimit: '384Mi' };
@@ -112,10 +112,23 @@ async function installSmall(etcd: Etcd): Promise<void> {
   await etcd.ask('etcd-0', 'kv/put', { key: encode('kept') });
 }
 
+async function saveFromFullVolume({ etcd, command }: Site): Promise<string> {
+  await createVolumes(etcd);
+  await installSmall(etcd);
+  await fillVolume(etcd, 'etcd-0');
+  const before = await listFiles(etcd, 'etcd-0');
+  const code = await command.start(['--from', 'etcd-0', '--save', 'saved.db']).exitCode;
+  const left = (await listFiles(etcd, 'etcd-0')).filter((name) => !before.includes(name));
+  hold('exitCodes', [code !== 1 && `--save ended with ${code}`]);
+  hold('looking', [left.length > 0 && `it has left ${left.join(' ')} on the volume`]);
+  return '--save fails, and leaves nothing behind';
+}
+
 export const MEASUREMENTS = new Map<string, (sites: Sites) => Promise<string>>([
   ['memory', (sites) => sites.use('memory', lookAtLarge)],
   ['small', (sites) => measureDowntime(sites, 'small', installSmall)],
   ['large', (sites) => measureDowntime(sites, 'large', installLarge)],
   ['crashing', measureCrashing],
+  ['full-volume', (sites) => sites.use('full-volume', saveFromFullVolume)],
   ...TRANSFERS,
 ]);

@@ -73,6 +73,11 @@ export async function fillVolume(etcd: Etcd, member: string): Promise<() => Prom
   return () => runOnVolumes(etcd, `rm ${member}/ballast`);
 }
 
+/** Lists the names at the top of a member's volume. */
+export async function listFiles(etcd: Etcd, member: string): Promise<string[]> {
+  return (await runOnVolumes(etcd, `ls -A ${member}`)).split('\n');
+}
+
 /** Kills the members. etcd does not start while its data directory has a folder `proxy`. */
 export async function crashMembers(etcd: Etcd, members: readonly string[]): Promise<void> {
   const listStopped = etcd.trackRestarts();
