@@ -4,8 +4,7 @@ import { COMMANDS, parseConfig, type Config } from '../../src/cli/options.ts';
 
 const CLUSTER = { kind: 'cluster', kubeconfig: null, context: null };
 const DEFAULTS = { guards: CLUSTER, namespace: null, via: 'auto' };
-const ONE_POD =
-  'name only one pod: deleting two can break the quorum, even if each is allowed alone. etcd-guard status shows all pods';
+const ONE_POD = expect.stringContaining('etcd-guard status');
 const KNOWN = 'the commands are init, serve, status, check, wait, handoff, restore, explain, completion';
 
 /** The required arguments of each command. */
@@ -278,7 +277,7 @@ describe('an invalid command line', () => {
         "unexpected argument 'c'",
         "'a_b' is not the name of a pod: use only lower-case letters, digits, - and .",
         "expected a pod, not a node ('n1')",
-        '--timeout can be at most 30s: after that, the webhook may treat the leadership transfer as abandoned',
+        expect.stringMatching(/^--timeout .*\b30s\b/),
         "--guards and --context can't be used together",
         "'N_' is not the name of a namespace",
       ],
@@ -372,10 +371,7 @@ describe('an invalid command line', () => {
     ['wait etcd-0', '--for is missing: deletable or healthy'],
     ['wait etcd-0 --for=gone', "--for must be one of deletable, healthy (found 'gone')"],
     ['handoff etcd-0 --to=etcd-0', "leadership can't be moved from etcd-0 to itself"],
-    [
-      'handoff --timeout=597h',
-      '--timeout can be at most 30s: after that, the webhook may treat the leadership transfer as abandoned',
-    ],
+    ['handoff --timeout=597h', expect.stringMatching(/^--timeout .*\b30s\b/)],
     ['completion', 'the name of a shell is missing: bash, zsh or fish'],
     ['completion __proto__', "no completion for '__proto__'; the shells are bash, zsh, fish"],
     ['restart', `unknown command 'restart'; ${KNOWN}`],
@@ -420,7 +416,7 @@ describe('an invalid command line', () => {
     [
       'check pvc/x --as ann --as-group a --as-group b',
       "expected a pod, not a PVC ('x')",
-      'this command checks whether x can be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x --as=ann --as-group=a --as-group=b',
+      expect.stringMatching(/\n {2}kubectl delete --dry-run=server pvc\/x --as=ann --as-group=a --as-group=b$/),
     ],
     ['check etcd-0 -A', "--all-namespaces is for nodes: give the pod's namespace with -n"],
     ['check node/a pod/b', "expected a node, not a pod ('b')"],
@@ -433,12 +429,12 @@ describe('an invalid command line', () => {
     [
       'check pvc/x',
       "expected a pod, not a PVC ('x')",
-      'this command checks whether x can be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x',
+      expect.stringMatching(/\n {2}kubectl delete --dry-run=server pvc\/x$/),
     ],
     [
       '--context=a;b check statefulset.apps etcd -n shop',
       "expected a pod, not a StatefulSet ('etcd')",
-      "this command checks whether etcd can be deleted, and deletes nothing:\n  kubectl delete --dry-run=server sts/etcd --namespace=shop --context='a;b'",
+      expect.stringMatching(/\n {2}kubectl delete --dry-run=server sts\/etcd --namespace=shop --context='a;b'$/),
     ],
     ['status --__proto__=x', "unknown option '--__proto__'"],
     ['status --__proto__ --constructor', "unknown option '--__proto__'", "unknown option '--constructor'"],

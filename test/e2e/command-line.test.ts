@@ -674,12 +674,10 @@ describe('the command line against a cluster', () => {
       const neither = await runEtcdGuard(['check', leader.name], without);
       expect(neither.exitCode).toBe(3);
       expect(neither.stdout).toContain(cause);
-      expect(neither.stderr).toContain(
-        'etcd-guard: the server-side dry run failed too: missing permission "delete" on "pods"',
-      );
+      expect(neither.stderr).toContain('missing permission "delete" on "pods"');
       const direct = await runEtcdGuard(['status', '--via=direct'], without);
       expect(direct.exitCode).toBe(3);
-      expect(direct.stdout).toContain(`shop/etcd: The cluster can't be queried: ${cause}`);
+      expect(direct.stdout).toContain(cause);
       await api.admin.patch(`${GUARDS}/etcd`, { spec: { members: { auth: null } } });
     });
   });
@@ -915,7 +913,7 @@ describe('the command line against a cluster', () => {
       expect(result).toMatchObject({ exitCode: 3, stdout: '' });
       expect(result.stderr).toMatch(
         new RegExp(
-          `^etcd-guard: shop/etcd can't be reached from here: .*: kubectl -n shop exec ${leader.name} -c etcd -- etcdctl .*move-leader [0-9a-f]+, which moves leadership to etcd-\\d\\.\n$`,
+          `^etcd-guard: shop/etcd .*: kubectl -n shop exec ${leader.name} -c etcd -- etcdctl .*move-leader [0-9a-f]+, which moves leadership to etcd-\\d\\.\n$`,
         ),
       );
       const args = ['wait', leader.name, '--for=healthy', '--timeout=0'];

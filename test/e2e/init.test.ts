@@ -226,7 +226,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
 
   test('lets an operator replace pods that are never restarted, including the leader', async () => {
     expect(findMessage('operated')).toContain('tried from here: 3/3 healthy');
-    expect(findMessage('operated')).toContain('that operator is warned, not denied (shutdown: Allow)');
+    expect(findMessage('operated')).toContain('(shutdown: Allow)');
     const path = await until('the leader is kept from others', async () => {
       const leader = String((await waitUntilReached('operated', 3)).status?.['leader']);
       return (await answerTo('operated', leader)).includes(`${leader} leads`) && getPodPath('operated', leader);

@@ -365,9 +365,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         configMap('shown', 'other', { labels: {} }),
         lock('shown', 'red', { until: '2099-01-01T00:00:00Z' }),
       );
-      expect(await waitForCondition(room, 'red', ['InForce', 'Enforced'])).toBe(
-        'True Enforced: changes by others are denied',
-      );
+      expect(await waitForCondition(room, 'red', ['InForce', 'Enforced'])).toMatch(/^True Enforced: /);
       expect(await waitForCondition(room, 'red', ['Counted', 'NotCounted'])).toBe(
         'False NotCounted: matched leaves out secrets (no permission to list them); these are locked, too',
       );

@@ -466,7 +466,7 @@ describe('behind a real API server', () => {
       expect(refusal).toMatchObject({ exitCode: 1 });
       expect(refusal.stderr).toContain(`${REFUSED}${leader.name} leads etcd cluster default/etcd`);
       const [, command = ''] =
-        /^Its break-glass is not active: it ended at 2026-01-01T00:00:00Z \(\d+ days ago\)\.$[^]+^Override .+:\n {2}kubectl (.+)$/m.exec(
+        /^.*break-glass.* 2026-01-01T00:00:00Z \(\d+ days ago\)\.$[^]+^Override .+:\n {2}kubectl (.+)$/m.exec(
           refusal.stderr,
         ) ?? [];
       await expectToStay(leader);

@@ -610,8 +610,13 @@ describe('the conditions', () => {
     await start();
     expect(readStatus()).toMatchObject({ reason: 'NotInForceConnectionRefused' });
     expect(readStatus()).not.toHaveProperty('quorumSeenTime');
-    expect(readMessages()).toContain(
-      "no quorum of its etcd cluster has ever been seen, so deletions that can't be checked are allowed: etcd-0: connection refused",
+    expect(readStatus()['conditions']).toContainEqual(
+      expect.objectContaining({
+        type: 'InForce',
+        status: 'False',
+        reason: 'NotInForceConnectionRefused',
+        message: expect.stringContaining('etcd-0: connection refused'),
+      }),
     );
     expect(looked.at(-1)).toMatchObject({ inForce: false });
 

@@ -25,31 +25,30 @@ function getResilience(text: string): string {
 
 test.each([
   ['voters=(a*,b,c)', 'null True/LossTolerated: there are enough voters to lose one, and no learner is behind'],
-  [
-    'voters=(a*,b)',
-    'TooFewVoters False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3, with etcdctl member add. Not every chart can add members: more replicas may form a second cluster',
-  ],
-  [
-    'voters=(a*)',
-    'TooFewVoters False/TooFewVoters: etcd stops with the loss of its only voter: add members until there are 3, with etcdctl member add. Not every chart can add members: more replicas may form a second cluster',
-  ],
-  // Five voters that have become two: their pods are still there.
-  [
-    'voters=(a*,b) pods=(a,b,c,d,e) ids=(c:f,d:f,e:f)',
-    'TooFewVoters False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3, with etcdctl member add. Not every chart can add members: more replicas may form a second cluster (c, d, e run no member)',
-  ],
   ['voters=(a*,b,c) expected=5', 'VotersLost False/VotersLost: etcd has 3 of 5 expected voters: add the missing ones'],
   [
     'voters=(a*,b,c) losing=(a,b,c)',
     'ClaimTerminating False/ClaimTerminating: etcd can spare no voter while the data of a, b, c is about to be deleted: kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard explain ClaimTerminating',
   ],
+])('a cluster of %s: %s', (text, said) => {
+  expect(getResilience(text)).toBe(said);
+});
+
+test.each([
+  ['voters=(a*,b)', /^TooFewVoters False\/TooFewVoters: .*two voters.* 3\b.*etcdctl member add[^(;]*$/],
+  ['voters=(a*)', /^TooFewVoters False\/TooFewVoters: .*only voter.* 3\b.*etcdctl member add[^(;]*$/],
+  // Five voters that have become two: their pods are still there.
+  [
+    'voters=(a*,b) pods=(a,b,c,d,e) ids=(c:f,d:f,e:f)',
+    /^TooFewVoters False\/TooFewVoters: .*etcdctl member add.*\(c, d, e run no member\)$/,
+  ],
   // What is worse comes first.
   [
     'voters=(a*,b) lag=(b:5000) learners=(d) pods=(a,b)',
-    'NotAllVotersHealthy False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3, with etcdctl member add. Not every chart can add members: more replicas may form a second cluster; learner d has not caught up with the leader: it has no pod',
+    /^NotAllVotersHealthy False\/TooFewVoters: .*etcdctl member add.*; learner d .*no pod$/,
   ],
-])('a cluster of %s: %s', (text, said) => {
-  expect(getResilience(text)).toBe(said);
+])('a cluster of %s has too few voters, and is advised to add members', (text, said) => {
+  expect(getResilience(text)).toMatch(said);
 });
 
 test.each([

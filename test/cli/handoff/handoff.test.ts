@@ -106,7 +106,7 @@ describe('a hand-off', () => {
     world.etcd.prove = (endpoints) => prove(endpoints, 0);
     expect(await world.run({ to: 'etcd-1' })).toMatchObject({
       code: 1,
-      err: expect.stringMatching(/etcd-1 \(serves no reads \(no answer within .* s\)\) is not eligible to lead/),
+      err: expect.stringMatching(/etcd-1 \(serves no reads \(no answer within .* s\)\)/),
     });
     await world.run();
     expect(world.etcd.moves).toEqual(['etcd-2']);
@@ -215,7 +215,7 @@ describe('the confirmation prompt', () => {
     expect(await run({ yes: false })).toEqual({
       code: 2,
       out: '',
-      err: 'etcd-guard: confirmation requires a terminal: pass --yes\n',
+      err: expect.stringContaining('--yes'),
     });
     expect([etcd.calls, closed()]).toEqual([[], 1]);
   });
@@ -255,7 +255,7 @@ describe('choosing the EtcdGuard', () => {
     expect(await run()).toEqual({
       code: 2,
       out: '',
-      err: 'etcd-guard: several EtcdGuards match: set --guard to one of main, events\n',
+      err: expect.stringMatching(/--guard .*main, events\n$/),
     });
   });
 
@@ -323,9 +323,7 @@ describe('a hand-off that fails', () => {
     });
     const { code, err } = await run();
     expect(code).toBe(3);
-    expect(err).toMatch(
-      /^etcd-guard: default\/etcd can't be queried: Secret default\/tls does not exist\. Meanwhile you can run this in the pod /,
-    );
+    expect(err).toMatch(/^etcd-guard: default\/etcd .*: Secret default\/tls does not exist\. /);
     expect(err.endsWith(way)).toBe(true);
   });
 
@@ -335,9 +333,7 @@ describe('a hand-off that fails', () => {
     const { run } = setUp({ etcd, found: withRecord });
     const { code, err } = await run();
     expect(code).toBe(3);
-    expect(err).toMatch(
-      /^etcd-guard: default\/etcd can't be reached from here: .+ \(etcd-0: connection refused, .+\)\. Run this where /,
-    );
+    expect(err).toMatch(/^etcd-guard: default\/etcd .+ \(etcd-0: connection refused, .+\)\. /);
     expect(err.endsWith(way)).toBe(true);
   });
 

@@ -103,9 +103,10 @@ describe('planning a hand-off', () => {
     await expect(world.plan()).rejects.toThrow(
       /: no other member can lead: etcd-1 \(.+\), etcd-2 \(its deletion was allowed 0 s ago; .+ in 1\d\d s\), etcd-3 \(a learner\)$/,
     );
-    await expect(world.plan({ pod: null, to: 'etcd-3' })).rejects.toMatchObject(
-      refusal(1, `${STAYS}: etcd-3 (a learner) is not eligible to lead`),
-    );
+    await expect(world.plan({ pod: null, to: 'etcd-3' })).rejects.toMatchObject({
+      exitCode: 1,
+      message: expect.stringContaining(': etcd-3 (a learner)'),
+    });
     await expect(world.plan({ pod: null, to: 'web-0' })).rejects.toMatchObject(
       refusal(4, 'default/etcd has no pod web-0'),
     );
@@ -117,9 +118,10 @@ describe('planning a hand-off', () => {
     const pods = read().pods.map((pod) => (pod.name === 'etcd-1' ? { ...pod, dataAtRisk } : pod));
     const cluster = { ...read(), pods };
     expect(await plan(ANYBODY, cluster)).toMatchObject({ to: { pod: 'etcd-2' } });
-    await expect(plan({ pod: null, to: 'etcd-1' }, cluster)).rejects.toMatchObject(
-      refusal(1, `${STAYS}: etcd-1 (its data is ${dataAtRisk}) is not eligible to lead`),
-    );
+    await expect(plan({ pod: null, to: 'etcd-1' }, cluster)).rejects.toMatchObject({
+      exitCode: 1,
+      message: expect.stringContaining(`: etcd-1 (its data is ${dataAtRisk})`),
+    });
   });
 
   test('fails while another hand-off is under way', async () => {

@@ -988,8 +988,9 @@ describe('when the API server fails', () => {
     const error = await read(request).catch((caught: unknown) => caught);
     expect(error).toBeInstanceOf(GuardSourceError);
     expect(error).toMatchObject({
-      message:
-        'Denied, since etcd-guard can\'t find out what is guarded: missing permission "get" on them. Next: give etcd-guard that permission and retry.',
+      cause: { code: 'forbidden' },
+      isTransient: false,
+      message: expect.stringContaining(forbidden.message),
     });
   });
 

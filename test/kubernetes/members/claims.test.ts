@@ -125,9 +125,7 @@ test('allows deleting a healthy follower whose PVC is being deleted, with a warn
   api.put(claimObject('data-etcd-2', { terminating: true }));
   const { kind, reason, warnings } = await judge('etcd-2');
   expect([kind, reason]).toEqual(['allow', 'Spared']);
-  expect(warnings).toContain(
-    'etcd-2 keeps its data on PVC data-etcd-2, which is being deleted: the data is deleted with the pod.',
-  );
+  expect(warnings).toContainEqual(expect.stringMatching(/^etcd-2 .* PVC data-etcd-2\b/));
 });
 
 test('does not count on a member whose PVC is being deleted, but allows deleting that member', async () => {

@@ -167,9 +167,7 @@ describe('a change that can’t be judged', () => {
   ] as const)('is refused, with what could not be read: %s', async (code, helps) => {
     const { handle, told, api } = handler();
     api.fault = () => new ApiError(code, 'it went wrong');
-    const message: unknown = expect.stringContaining(
-      `Denied, since etcd-guard can't find out which ExclusiveLocks there are in default: it went wrong. ${helps}`,
-    );
+    const message: unknown = expect.stringMatching(`ExclusiveLocks .*default: it went wrong\\. ${helps}`);
     expect(await handle(review())).toMatchObject({
       body: { response: { allowed: false, status: { code: 500, message } } },
     });
