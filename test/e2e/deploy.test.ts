@@ -26,7 +26,7 @@ import { ManagedProcess } from '../harness/managed-process.ts';
 import { casesOnce, describeOnce } from '../harness/once.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
-import { hasCel, hasMatchConditions } from '../harness/server-abilities.ts';
+import { hasCel, hasMatchConditions, hasMatchLabelKeys } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 /** Components that add to what others bring. */
@@ -311,6 +311,7 @@ describe('on a real API server', () => {
   let webhook: string;
   let etcd: string;
   let keepsMatchConditions: boolean;
+  let keepsMatchLabelKeys: boolean;
 
   beforeAll(async () => {
     [api, directory] = await Promise.all([startKubeApiserver(), createTemporaryDirectory('deploy')]);
@@ -328,6 +329,7 @@ describe('on a real API server', () => {
     ]);
     const isCurrent = await hasCel(api);
     keepsMatchConditions = await hasMatchConditions(api);
+    keepsMatchLabelKeys = await hasMatchLabelKeys(api);
     webhook = join(DEPLOY, isCurrent ? 'webhook' : 'overlays/webhook/legacy');
     etcd = join(DEPLOY, isCurrent ? 'etcd' : 'overlays/etcd/legacy');
   }, STAGE_MS);
@@ -490,7 +492,8 @@ describe('on a real API server', () => {
           hasKind(object) &&
           // A server before 1.25 takes it only without CEL, which the legacy overlay and crd.test.ts show.
           (object.kind !== 'CustomResourceDefinition' || path === relative(DEPLOY, webhook)) &&
-          (keepsMatchConditions || !JSON.stringify(object).includes('"matchConditions"')),
+          (keepsMatchConditions || !JSON.stringify(object).includes('"matchConditions"')) &&
+          (keepsMatchLabelKeys || !JSON.stringify(object).includes('"matchLabelKeys"')),
       );
       expect(objects.length).toBeGreaterThan(2);
       const items = objects.filter((object) => !taken.has(JSON.stringify(object)));

@@ -95,6 +95,23 @@ export async function hasOrdinals({ admin }: Server): Promise<boolean> {
   return JSON.stringify(kept).includes('"ordinals":{"start":1}');
 }
 
+/** Whether a pod's anti-affinity can be limited to the pods that share its value of a label. */
+export async function hasMatchLabelKeys({ admin }: Server): Promise<boolean> {
+  const labels = { app: 'probe' };
+  const term = { topologyKey: 'zone', labelSelector: { matchLabels: labels }, matchLabelKeys: ['revision'] };
+  const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
+  const kept = await admin.create('/apis/apps/v1/namespaces/default/deployments?dryRun=All', {
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'probe' },
+    spec: {
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec: { affinity, containers: [{ name: 'main', image: 'none' }] } },
+    },
+  });
+  return JSON.stringify(kept).includes('"matchLabelKeys"');
+}
+
 /** Whether containers of a running pod can be resized. */
 export async function hasResize({ admin }: Server): Promise<boolean> {
   const { resources } = resourcesSchema.parse(JSON.parse(await admin.requestText('GET', '/api/v1')));
