@@ -70,7 +70,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   SeveralClusters: [
     NOT_PROTECTED,
-    "Its pods don't form one cluster. They run separate etcd clusters, each with its own data.",
+    "The pods don't form one cluster. They run separate etcd clusters, each with its own data.",
     'Check that `--initial-cluster` lists all members. Before you replace a pod, check which one has your data.',
   ],
   SharedLabels: [

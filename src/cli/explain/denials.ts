@@ -14,7 +14,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
   LeaderProtected: [
     [
       'POD leads etcd cluster NAME',
-      'All writes pass through this member. If the message continues with "and can\'t be …", the quorum needs it as well: see QuorumAtRisk. If the message says that leadership is not transferred, see CorruptAlarm.',
+      'All writes pass through this member. If the message continues with "and can\'t be …", the quorum also needs this member, so an eviction is denied too: see QuorumAtRisk. If the message says that leadership is not transferred, see CorruptAlarm.',
       'Evict the pod, with the command in the message or with `kubectl drain`. etcd-guard then transfers leadership first.',
       `Or transfer leadership yourself, then retry: \`${formatGuardCommand('handoff POD -n NS --yes')}\`.`,
     ],
@@ -38,7 +38,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       'POD has to wait',
       'Nothing is broken. Another member is starting, or is being deleted, or its deletion was just allowed. If its pod is not deleted after all, that member counts as healthy again after two minutes.',
-      `Retry once that member is healthy. To wait for it: \`${formatGuardCommand('wait POD -n NS --for=deletable --timeout=5m')}\`.`,
+      `Retry once that member is healthy. This command waits until POD can be deleted: \`${formatGuardCommand('wait POD -n NS --for=deletable --timeout=5m')}\`.`,
     ],
     [
       "… MEMBER doesn't answer",
@@ -48,7 +48,8 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       '… MEMBER is down',
       "Another member's container has exited, or its pod waits for a cordoned node.",
-      'Uncordon that node, or find out why the container exited: `kubectl logs MEMBER -n NS`.',
+      'If the pod waits for a cordoned node, uncordon that node.',
+      'If the container has exited, find out why: `kubectl logs MEMBER -n NS`. If the log is empty, the container may have failed to start: `kubectl describe pod MEMBER -n NS`.',
       "If a new pod template fixes the problem, delete that member's pod yourself. A rollout starts at the highest ordinal, and may be blocked before it reaches that pod.",
       `Replace the member (${SEE_REPLACEMENT_STEPS}) only if the log says that it can't rejoin: its data is lost or damaged, or it was removed from the cluster.`,
     ],
@@ -68,12 +69,12 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       "etcd lists a member whose pod is gone or is not selected by the EtcdGuard, or that runs outside this namespace's pods.",
       'Unless the pod is about to be created, scale the StatefulSet up again, or compare spec.selector with `kubectl get pods -n NS --show-labels`.',
       'Remove the member only if it is gone permanently, and `etcdctl endpoint status --cluster` shows that it is not running anywhere: `etcdctl member remove ID`.',
-      "Members that run elsewhere are not supported. Set spec.suspend of the EtcdGuard while the cluster has such members, or to let a tool such as a virtual cluster's syncer remove etcd.",
+      'Members that run elsewhere are not supported. Set spec.suspend: true in the EtcdGuard while the cluster has such members. Do the same to let a tool remove etcd, such as vcluster, which copies pods from a virtual Kubernetes cluster into this one.',
     ],
     [
       '… StatefulSet NAME has updateStrategy Recreate',
       'The StatefulSet creates no pod until all outdated pods are gone, and the quorum needs those pods.',
-      "Set the StatefulSet's updateStrategy to RollingUpdate. Or, if etcd may stop, set spec.suspend of the EtcdGuard until all pods are replaced.",
+      "Set the StatefulSet's updateStrategy to RollingUpdate. Or, if etcd may stop, set spec.suspend: true in the EtcdGuard until all pods are replaced.",
     ],
     ["… MEMBER can't be asked", 'Two pods have the same address.', 'Correct spec.members.addresses of the EtcdGuard.'],
     [
@@ -89,7 +90,8 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       '… a cluster of … can spare none',
       'With one or two voters, the quorum needs all of them.',
-      'Add members with `etcdctl member add`. Not every chart can add members: more replicas may form a second cluster. Or accept that etcd stops until the pod is back: set spec.policy.quorum of the EtcdGuard to Warn.',
+      'Add members with `etcdctl member add`. Not every Helm chart can add members: if you only raise the replicas, the new pods may form a second cluster.',
+      'Or accept that etcd stops until the pod is back: set spec.policy.quorum of the EtcdGuard to Warn.',
       'If the pod runs with --force-new-cluster, first remove that flag from the pod template, and restart the pod with break-glass. Otherwise its next start would remove the new members.',
     ],
     [
@@ -104,9 +106,9 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     ],
     [
       '… StatefulSet NAME … would stop etcd cluster NAME',
-      'The message may also say "would leave … too few voters". The change would remove more pods than the cluster can spare. It scales, renumbers or deletes the StatefulSet, or sets a new pod template with updateStrategy Recreate.',
+      'The message may also say "would leave … too few voters". The change would remove more pods than the cluster can spare. The change scales or deletes the StatefulSet, changes its start ordinal, or sets a new pod template with updateStrategy Recreate.',
       'To scale down, remove the members from etcd first. To keep the pods of a StatefulSet that you delete, add --cascade=orphan. To replace the pods one at a time, set updateStrategy to RollingUpdate.',
-      `To stop etcd, suspend its EtcdGuard, then retry: \`kubectl patch etcdguard GUARD -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
+      `To stop etcd, suspend its EtcdGuard, then retry: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
     ],
   ],
   QuorumLost: [
@@ -129,30 +131,30 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       "No member responds. Either etcd is down, or the EtcdGuard's connection settings are wrong. If the requests time out although etcd responded earlier, suspect the network.",
       'Check whether the pods are running: `kubectl get pods -n NS`.',
       'If the pods are running but none is Ready, read their logs. If a new pod would fix the problem, use break-glass on one pod. Data on a PVC is kept.',
-      `If the pods are Ready, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints.`,
+      `If the pods are Ready, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints. That output omits settings that have their default value.`,
     ],
     [
       '… worked before …',
       "The members reject etcd-guard's certificate or password. A certificate has expired or was revoked, or the CA or the password has changed.",
       "If the message says that etcd rejects etcd-guard's client certificate, give the EtcdGuard a new certificate. etcd does not need a restart for that.",
-      `Otherwise follow ${formatRepairLink('the-certificate-authority-or-the-password-changes')}. If etcd has to restart, set spec.suspend of its EtcdGuard until it has restarted.`,
+      `Otherwise follow ${formatRepairLink('the-certificate-authority-or-the-password-changes')}. If etcd has to restart, set spec.suspend: true in its EtcdGuard until it has restarted.`,
       'After a denial, a controller waits up to 17 minutes before it retries. The message has the command that makes it retry at once.',
     ],
     [
       "Can't tell whether etcd cluster NAME can spare POD",
-      "The rest of the message gives the cause: the members disagree or can't serve a read, the check timed out, a Secret is unusable, or the reservation could not be written.",
-      `If the message says that voters may run elsewhere, and they do, set spec.suspend of the EtcdGuard. Otherwise retry, and check what each member reports: \`${formatGuardCommand('status -n NS')}\`.`,
+      "The rest of the message gives the cause: the members disagree or can't serve a read, the check timed out, a Secret is unusable, or etcd-guard could not record the deletion in the EtcdGuard's status. The message calls that record a reservation.",
+      `If the message says that voters may run elsewhere, and they do, set spec.suspend: true in the EtcdGuard. Otherwise retry, and check what each member reports: \`${formatGuardCommand('status -n NS')}\`.`,
     ],
     [
       "… StatefulSet NAME … is denied: etcd cluster NAME can't be checked",
       "The change would delete pods of the StatefulSet, and etcd-guard can't tell whether the cluster can spare them.",
-      'Follow the steps for the messages above. To stop this etcd cluster anyway, set spec.suspend of its EtcdGuard.',
+      'Follow the steps for the messages above. To stop this etcd cluster anyway, set spec.suspend: true in its EtcdGuard.',
     ],
     [
       '… the last good copy …',
       'The request would delete data that the other voters may not have, because they have a lower raft index or another cluster id. No policy setting allows that.',
       `If the other members came back empty, keep this data and restore etcd from it: ${formatRepairLink('a-survivor-has-the-data')}.`,
-      'If you restored or recreated the cluster on purpose, set spec.suspend of its EtcdGuard to true, retry, and then set it back to false.',
+      'If you restored or recreated the cluster on purpose, set spec.suspend: true in its EtcdGuard, retry, and then set it back to false.',
       'If the message names a CORRUPT alarm instead, see CorruptAlarm.',
     ],
   ],
@@ -168,19 +170,20 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'PersistentVolumeClaim PVC holds the data of POD',
       'A member that restarts with an empty data directory and its old id either exits at once, or votes in elections and can cause acknowledged writes to be lost.',
       'If the message says that etcd needs or may need this copy, repair the other members first.',
-      `If etcd is healthy, replace the member (${SEE_REPLACEMENT_STEPS}). The message has the commands filled in, if the pod shows how it starts.`,
+      `If etcd is healthy, replace the member (${SEE_REPLACEMENT_STEPS}). If etcd-guard can tell from the pod spec how etcd starts, the message contains the commands for your cluster.`,
       'If an operator runs the pods without a StatefulSet, let the operator replace the member.',
       "If the message says that etcd-guard can't talk to a member whose pod is Ready, check the certificate, the credentials and the network first.",
-      'To delete the whole cluster, first set spec.suspend of its EtcdGuard. If the cluster is already scaled to 0, retry when its pods are gone.',
+      'To delete the whole cluster, first set spec.suspend: true in its EtcdGuard. If the cluster is already scaled to 0, retry when its pods are gone.',
     ],
   ],
   DeletionProtected: [
     [
-      'which has deletion protection',
+      '… which has deletion protection',
       'You can stop etcd, but to delete its data you have to turn deletion protection off first (docs/deletion-protection.md).',
       'If you deleted etcd by mistake, apply its manifests again. It restarts with the data on its PVCs.',
-      'If you mean to delete the data: `kubectl patch etcdguard NAME -n NS --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\'`, then retry. Turn deletion protection on again if you keep this cluster. If Argo CD or Flux manages the EtcdGuard, set the field in an earlier commit.',
-      "If that command is Forbidden, you need the ClusterRole etcd-guard-edit, which a namespace's admin does not have (docs/deletion-protection.md#delete-an-etcd-with-its-data).",
+      'If you mean to delete the data: `kubectl patch etcdguard NAME -n NS --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\'`, then retry. Turn deletion protection on again if you keep this cluster.',
+      'If Argo CD or Flux manages the EtcdGuard, set deletionProtection: false in Git instead. Let that commit sync, and delete etcd in a later commit.',
+      "If `kubectl patch` is Forbidden, you need the ClusterRole etcd-guard-edit, which a namespace's admin does not have (docs/deletion-protection.md#delete-an-etcd-with-its-data).",
     ],
   ],
   Locked: [

@@ -60,7 +60,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   ],
   Unverifiable: [
     'denied (with policy.unknown Allow: allowed with a warning)',
-    "etcd-guard can't determine the state of the etcd cluster, so it denies the deletion. With policy.unknown AllowUntilSeen, it denies only after it has once seen a quorum of this cluster. With policy.quorum Warn, the hung member of a one-member cluster can be deleted if its data outlives its pod.",
+    "etcd-guard can't determine the state of the etcd cluster, so it denies the deletion. With policy.unknown: AllowUntilSeen, deletions are allowed until etcd-guard first sees a quorum of this cluster. With policy.quorum: Warn, the hung member of a one-member cluster can be deleted if its data outlives its pod.",
     describeOverride('skips all checks, so etcd may stop'),
   ],
   NotAMember: [
@@ -95,7 +95,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   ],
   Spared: [
     'allowed',
-    "The cluster can spare this member. It is a healthy follower, and a quorum of the other voters has passed the quorum check. The deletion is reserved in the EtcdGuard, so that concurrent deletions can't break the quorum.",
+    "The cluster can spare this member. It is a healthy follower, and a quorum of the other voters has passed the quorum check. The deletion is recorded in the EtcdGuard's status (a reservation), so that concurrent deletions can't break the quorum.",
     'Nothing. Wait until the member is healthy again before you delete the next pod.',
   ],
 };
@@ -113,7 +113,7 @@ const OTHER_REASONS: Explanations = {
   ],
   DeletionProtected: [
     'denied (PersistentVolumeClaim, StatefulSet)',
-    "The EtcdGuard has policy.deletionProtection: true, and the request would delete a PVC that holds the cluster's data. Deletion protection also applies while etcd is stopped or deleted, while spec.suspend is set, and to operators. The garbage collector can delete such a PVC only after its member has been removed from etcd.",
+    "The EtcdGuard has policy.deletionProtection: true, and the request would delete a PVC that holds the cluster's data. Deletion protection also applies while etcd is stopped or deleted, and while the EtcdGuard is suspended (spec.suspend: true). It applies to operators too. The garbage collector can delete such a PVC only after its member has been removed from etcd.",
     describeOverride("the PVC's data is lost", 'pvc PVC'),
   ],
   InternalError: [
@@ -153,12 +153,12 @@ const OTHER_REASONS: Explanations = {
   ],
   Locked: [
     'denied',
-    'An ExclusiveLock covers the object, and the user is not among its exclusive actors. If several locks cover it, each has to allow the user.',
-    'Override (ends the lock for everybody): `kubectl delete exclusivelock LOCK -n NS`. If the lock denies that too, temporarily remove the label etcd-guard.io/lock from the namespace (docs/locks.md#removing-a-lock).',
+    'An ExclusiveLock covers the object, and its spec.exclusive does not list the user or one of their groups. If several locks cover it, each has to allow the user.',
+    'Override (ends the lock for everybody): `kubectl delete exclusivelock NAME -n NS`. If the lock denies that too, temporarily remove the label etcd-guard.io/lock from the namespace (docs/locks.md#removing-a-lock).',
   ],
   LockedAllowed: [
     'allowed with a warning (Event)',
-    'An ExclusiveLock covers the object, and the user is not among its exclusive actors, but its enforcement is Warn.',
+    'An ExclusiveLock covers the object, and its spec.exclusive does not list the user or one of their groups. The change was allowed because the lock has enforcement Warn.',
     'Set spec.enforcement to Deny once no legitimate user gets the warning.',
   ],
   NotLocked: [
@@ -166,7 +166,10 @@ const OTHER_REASONS: Explanations = {
     'No active ExclusiveLock covers the object.',
     "If a lock should cover it, compare the object's labels with the lock's selector, resources and conditions: `kubectl describe exclusivelock NAME -n NS`.",
   ],
-  Exclusive: ['allowed', 'The object is locked, and the user is an exclusive actor of every lock that covers it.'],
+  Exclusive: [
+    'allowed',
+    'The object is locked, and every lock that covers it lists the user, or one of their groups, in spec.exclusive.',
+  ],
   Essential: [
     'allowed',
     "The cluster can't work without this change, so it is allowed whether the object is locked or not.",
@@ -174,7 +177,7 @@ const OTHER_REASONS: Explanations = {
   ],
   Warned: [
     'allowed, with a warning',
-    'The object is locked, and the user is not an exclusive actor, but every lock that would deny the change has enforcement Warn.',
+    'The object is locked, and spec.exclusive does not list the user or one of their groups, but every lock that would deny the change has enforcement Warn.',
     'Set spec.enforcement to Deny once no legitimate user gets the warning.',
   ],
 };
