@@ -38,7 +38,7 @@
 #   KUBECTL       which kubectl, with arguments if need be (default kubectl)
 #   ETCD_IMAGE    an image on the nodes, in place of the one that deploy/etcd names
 #   SNAPSHOT_MB   the size of the database in the scene snapshot (default 20)
-#   PARALLEL      how many scenes run at a time (default 5)
+#   PARALLEL      how many scenes run at a time (default: one more than the CPUs, and at most 5)
 #   CHECKOUT      another checkout, whose scripts/restore.sh is tested
 #
 # It needs jq, and a throwaway cluster that has etcd-guard, installed as in the README, and the image busybox:1.37-musl.
@@ -64,6 +64,9 @@ done
 
 checkout="$(cd "${CHECKOUT:-$root}" && pwd -P)"
 read -ra program <<<"${KUBECTL:-kubectl}"
+# Each scene runs three members and polls them. With more scenes, that alone uses up the CPUs.
+cpus="$(getconf _NPROCESSORS_ONLN)"
+parallel="${PARALLEL:-$((cpus < 4 ? cpus + 1 : 5))}"
 # The repairs start kubectl so often that its garbage collection slows down a small machine.
 export GOGC=off
 # shellcheck source=scripts/repairs/steps.sh
@@ -115,7 +118,7 @@ finish() {
 trap finish EXIT
 
 for scene in "$@"; do
-  while [ "$(jobs -pr | wc -l)" -ge "${PARALLEL:-5}" ]; do sleep 1; done
+  while [ "$(jobs -pr | wc -l)" -ge "$parallel" ]; do sleep 1; done
   namespace="e2e-$scene"
   # This fails if it exists, so that only what was made here is deleted.
   kubectl create namespace "$namespace" --save-config >/dev/null
