@@ -34,7 +34,7 @@ export async function showCounters(
     check(counted >= times, `${refusal} was refused ${times} times, but counted ${counted}`);
     repeated ||= counted > times;
   }
-  if (repeated) printRemark('this version of Kubernetes asks twice before it refuses a delete');
+  if (repeated) printRemark('this version of Kubernetes asks twice before it denies a deletion');
 }
 
 async function readCounts(guard: Guard, { metric, by }: Question): Promise<Counts> {

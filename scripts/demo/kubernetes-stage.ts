@@ -79,7 +79,7 @@ export class KubernetesStage implements Stage {
 
   async protect(): Promise<void> {
     const { etcd } = this.#parts;
-    printChapter('One label and one object protect an etcd');
+    printChapter('One label and one object protect an etcd cluster');
     await this.#runOrFail('kubectl', 'label', 'namespace', 'default', 'etcd-guard.io/protect=enabled');
     await this.#runOrFail('cat', GUARD_FILE);
     await this.#runOrFail('kubectl', 'apply', '-f', GUARD_FILE);
@@ -118,11 +118,11 @@ export class KubernetesStage implements Stage {
   async showReservation(pod: string): Promise<void> {
     const pods = this.#reserved.join(', ');
     check(pods === pod, `${pod} was reserved, and no other; but reserved were: ${pods || 'none'}`);
-    printRemark(`before it went, ${pod} stood in the EtcdGuard's status.disruptedPods, where every replica looks`);
+    printRemark(`${pod} was first recorded in the EtcdGuard's status.disruptedPods, which every replica reads`);
   }
 
   async showEvents(reasons: readonly string[]): Promise<void> {
-    printChapter('What stands in Events');
+    printChapter('The Events');
     // A replica writes them after it has answered.
     await until(`Events of ${reasons.join(', ')}`, async () => {
       const events = await this.#parts.api.admin.list('/api/v1/namespaces/default/events');
@@ -187,26 +187,26 @@ export class KubernetesStage implements Stage {
     const node = getNode(leader);
     const glass = `kubectl annotate --overwrite pod ${second} etcd-guard.io/break-glass="to try it"`;
     return [
-      { line: 'kubectl get etcdguards,pods', shows: 'who leads, and who is there' },
+      { line: 'kubectl get etcdguards,pods', shows: 'the leader and the pods' },
       {
         line: 'kubectl etcd-guard status --watch',
-        shows: 'what a delete would get, every second until Ctrl-C',
+        shows: 'which pods can be deleted, every second until Ctrl-C',
       },
       {
         line: `kubectl etcd-guard check ${leader} --eviction`,
-        shows: 'what a drain would get, in a dry run',
+        shows: 'whether a drain would be allowed, in a dry run',
       },
-      { line: `kubectl delete pod ${leader}`, shows: 'refused: it leads' },
-      { line: both, shows: 'one goes, the other is refused' },
+      { line: `kubectl delete pod ${leader}`, shows: 'denied: it leads' },
+      { line: both, shows: 'one is deleted, the other deletion is denied' },
       {
         line: `kubectl drain ${node} --force; kubectl uncordon ${node}`,
-        shows: 'leadership is moved first',
+        shows: 'leadership is transferred first',
       },
       {
         line: `${glass}; kubectl delete pod ${second}`,
-        shows: 'goes, whatever etcd says',
+        shows: 'deleted without a check',
       },
-      { line: 'kubectl describe etcdguard etcd', shows: 'its status, and what stands in Events' },
+      { line: 'kubectl describe etcdguard etcd', shows: 'its status and its Events' },
     ];
   }
 

@@ -63,7 +63,7 @@ export class ReviewsStage implements Stage {
   }
 
   async protect(): Promise<void> {
-    printChapter('A file says which etcd is protected');
+    printChapter('A file says which etcd cluster is protected');
     const { exitCode } = await this.#parts.shell.show('cat', GUARDS_FILE);
     check(exitCode === 0, `cat ended with exit code ${exitCode}`);
   }
@@ -130,14 +130,14 @@ export class ReviewsStage implements Stage {
     return [
       {
         line: `${STATUS.join(' ')} --watch`,
-        shows: 'what a delete would get, every second until Ctrl-C',
+        shows: 'which pods can be deleted, every second until Ctrl-C',
       },
       {
         line: `etcd-guard check ${leader} --eviction --guards ${GUARDS_FILE}`,
-        shows: 'what a drain would get, in a dry run',
+        shows: 'whether a drain would be allowed, in a dry run',
       },
-      { line: buildCurlCommand(leader), shows: 'the review of a dry-run delete: refused, it leads' },
-      { line: buildCurlCommand(follower), shows: 'the same of a follower: allowed' },
+      { line: buildCurlCommand(leader), shows: 'the review of a dry-run delete: denied, it leads' },
+      { line: buildCurlCommand(follower), shows: 'the same for a follower: allowed' },
     ];
   }
 

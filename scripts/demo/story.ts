@@ -40,7 +40,7 @@ async function showLeader({ etcd, stage }: Scene): Promise<void> {
 
 async function showLeaderRefused(scene: Scene): Promise<void> {
   const { etcd, stage } = scene;
-  printChapter('Deleting the leader is refused');
+  printChapter('Deleting the leader is denied');
   const leader = await etcd.waitForLeader();
   const attempt = await stage.deletePod(leader.name);
   expectRefused(attempt, ` ${leader.name} leads etcd cluster default/etcd`);
@@ -53,12 +53,12 @@ async function showOneFollowerAtATime(scene: Scene): Promise<void> {
   const { stage } = scene;
   const [first, second] = await getTwoFollowers(scene);
 
-  printChapter('Deleting a follower goes through');
+  printChapter('Deleting a follower is allowed');
   const allowed = await stage.deletePod(first);
   await expectDeleted(scene, first, allowed);
   printRemark(`${allowed.outcome}; ${first} is gone`);
 
-  printChapter('Meanwhile the other follower is refused: two of three are the quorum');
+  printChapter('Meanwhile deleting the other follower is denied: two of three are the quorum');
   const attempt = await stage.deletePod(second);
   expectRefused(attempt, buildQuorumMessage(second));
   await expectToStay(scene, second);
@@ -70,7 +70,7 @@ async function showOneFollowerAtATime(scene: Scene): Promise<void> {
 async function showConcurrentDeletions(scene: Scene): Promise<'QuorumAtRisk' | 'Unverifiable'> {
   const { stage } = scene;
   const pods = await getTwoFollowers(scene);
-  printChapter('Both followers at the same moment: one goes, the other stays');
+  printChapter('Both followers at the same moment: only one is deleted');
   const [first, second] = await stage.deleteBoth(pods);
   const outcomes = [
     { pod: pods[0], attempt: first },
@@ -91,7 +91,7 @@ async function showConcurrentDeletions(scene: Scene): Promise<'QuorumAtRisk' | '
 
 async function showHandOff(scene: Scene): Promise<void> {
   const { etcd, stage } = scene;
-  printChapter('Draining the node of the leader: leadership is moved first, then the pod goes');
+  printChapter('Draining the node of the leader: leadership is transferred before the pod is evicted');
   const before = await etcd.waitForLeader();
   const attempt = await stage.drain(before.name);
   await expectDeleted(scene, before.name, attempt);
@@ -101,7 +101,7 @@ async function showHandOff(scene: Scene): Promise<void> {
     ({ labels }) => labels['outcome'] === 'moved',
   );
   check(moved?.value === 1, `etcd-guard counts ${String(moved?.value)} hand-offs`);
-  printRemark(`${attempt.outcome}; ${before.name} handed over to ${after.name}, and is gone`);
+  printRemark(`${attempt.outcome}; ${before.name} transferred leadership to ${after.name}, and is gone`);
   await stage.showCluster(after.name, { voters: VOTERS, healthy: VOTERS - 1 });
   await restorePod(scene, before.name);
 }
@@ -120,7 +120,7 @@ async function showLeaderChange(scene: Scene): Promise<void> {
   const seconds = ((performance.now() - killedAt) / 1000).toFixed(1);
   check(!dryRun.allowed, `${leader} could have been deleted while one of three members is dead`);
   check((await etcd.waitForLeader()).name === leader, `${leader} is protected, but does not lead`);
-  printRemark(`${seconds} s later ${leader} leads and is protected; until then both survivors were refused`);
+  printRemark(`${seconds} s later ${leader} leads and is protected; until then neither survivor could be deleted`);
 
   const attempt = await stage.deletePod(leader);
   expectRefused(attempt, ` ${leader} leads etcd cluster default/etcd`);

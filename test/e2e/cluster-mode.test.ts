@@ -198,7 +198,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       const { leader } = await etcd.readRoles();
       const { pod, guard } = await readUids(leader);
       expect(await etcd.remove(leader.name)).toMatchObject({ exitCode: 1 });
-      const said = `Delete of ${leader.name} by kubernetes-admin refused: ${leader.name} leads etcd cluster default/etcd`;
+      const said = `Delete of ${leader.name} by kubernetes-admin denied: ${leader.name} leads etcd cluster default/etcd`;
       expect(await waitForEvent(pod, 'LeaderProtected')).toMatchObject({
         type: 'Warning',
         message: expect.stringContaining(said),

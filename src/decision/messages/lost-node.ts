@@ -32,7 +32,7 @@ function buildOutOfServiceAdvice(node: string, { kind }: ReasonToStay): readonly
       ? 'Its pods may then go, but its members have to be replaced or restored'
       : 'Its pods then start elsewhere';
   const command = `kubectl taint node ${quoteForShell(node)} ${OUT_OF_SERVICE_TAINT}`;
-  return [[`only once that machine is off for good, declare it out of service. ${effect}`, command]];
+  return [[`only once that machine is permanently off, declare it out of service. ${effect}`, command]];
 }
 
 function describeReasonToStay(reason: ReasonToStay): string {

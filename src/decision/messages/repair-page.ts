@@ -24,5 +24,5 @@ export function formatRepairLink(repair: (typeof REPAIR_ANCHORS)[number]): strin
  * answer.
  */
 export const RESTORE_ADVICE: Advice = [
-  `only if they are lost for good, restore etcd with etcd-guard restore, which finds the newest data: see ${formatRepairLink('the-quorum-is-lost')}`,
+  `only if they are permanently lost, restore etcd with etcd-guard restore, which finds the newest data: see ${formatRepairLink('the-quorum-is-lost')}`,
 ];

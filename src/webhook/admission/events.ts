@@ -83,6 +83,12 @@ const ALLOW_EVENT_REASONS: Readonly<Record<DenialReason, EventReason | null>> = 
   QuorumAtRisk: 'QuorumAtRiskAllowed',
 };
 
+/** An Event's `action` for each decision, which is a released value, and the word in its message. */
+export const OUTCOMES = {
+  allow: { action: 'Allowed', word: 'allowed' },
+  deny: { action: 'Refused', word: 'denied' },
+} as const;
+
 /** Longer user names are truncated. */
 const MAX_USER_LENGTH = 100;
 
@@ -99,8 +105,8 @@ export function buildPodEvents(
   const reason = verdict.kind === 'deny' ? getDenialEventReason(verdict, handOff) : getAllowEventReason(verdict);
   const type = reason === null ? null : EVENT_TYPES[reason];
   if (reason !== null && type !== null) {
-    const action = verdict.kind === 'deny' ? 'Refused' : 'Allowed';
-    const message = `${describeRequest(request)} ${action.toLowerCase()}: ${verdict.message}`;
+    const { action, word } = OUTCOMES[verdict.kind];
+    const message = `${describeRequest(request)} ${word}: ${verdict.message}`;
     events.push({
       involvedObjects,
       type,
@@ -122,7 +128,7 @@ export function buildFailureEvents(request: GuardedRequest, message: string): re
       type: 'Warning',
       reason: 'InternalError',
       action: 'Refused',
-      message: `${describeRequest(request)} refused: ${message}`,
+      message: `${describeRequest(request)} denied: ${message}`,
     },
   ];
 }

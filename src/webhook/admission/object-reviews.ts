@@ -4,7 +4,7 @@ import type { Verdict } from '../../decision/verdict.ts';
 import { getGuardLabels } from '../../telemetry/metrics.ts';
 import type { GuardedRequest } from './request.ts';
 import { type ObjectReference, type GuardedCluster, toGuardReference } from './guard-source.ts';
-import { type RecordEvent, type NewEvent, formatUserName } from './events.ts';
+import { type RecordEvent, type NewEvent, formatUserName, OUTCOMES } from './events.ts';
 import { type ReviewId, type ReviewResponse, allowed, denied } from './response.ts';
 
 /** A request for a PersistentVolumeClaim or a StatefulSet, with what logs, metrics and Events need to describe it. */
@@ -49,13 +49,13 @@ export function reportVerdict(
   logVerdict({ ...buildLogFields(request), ...audit, message: flattenDenial(message) });
   if (!dryRun) counter.inc({ ...request.metricLabels, decision, reason, ...getGuardLabels(guard) });
   if (!dryRun && (decision === 'deny' || eventType !== undefined)) {
-    const action = decision === 'deny' ? 'Refused' : 'Allowed';
+    const { action, word } = OUTCOMES[decision];
     recordEvent({
       involvedObjects: [{ ...object, namespace, name }, ...clusters.map(toGuardReference)],
       type: eventType ?? 'Warning',
       reason,
       action,
-      message: `${verb} of ${object.kind} ${name} by ${formatUserName(user.name)} ${action.toLowerCase()}: ${message}`,
+      message: `${verb} of ${object.kind} ${name} by ${formatUserName(user.name)} ${word}: ${message}`,
     });
   }
   // Every verb is denied as a 'delete', so that the client gets a final 403 and not the 429 that asks for a retry.

@@ -143,7 +143,7 @@ test.each([
       ],
       type: 'Warning',
       reason: 'QuorumAtRisk',
-      message: expect.stringMatching(/ of StatefulSet etcd by jane refused: /),
+      message: expect.stringMatching(/ of StatefulSet etcd by jane denied: /),
     },
   ]);
   expect(JSON.parse(log)).toMatchObject({ decision: 'deny', guard: 'default/etcd' });
@@ -220,7 +220,7 @@ test('allows widening the ordinals on both sides without any API call', async ()
 test('records an Event for a refused change of ordinals', async () => {
   await answerTo({ operation: 'UPDATE', oldObject: buildSet({}), object: setFromOrdinal(3) });
   expect(recordedEvents).toMatchObject([
-    { message: expect.stringMatching(/^Change of ordinals of StatefulSet etcd by jane refused: /) },
+    { message: expect.stringMatching(/^Change of ordinals of StatefulSet etcd by jane denied: /) },
   ]);
 });
 

@@ -77,7 +77,7 @@ describe('a review records an Event', () => {
         reason: 'LeaderProtected',
         action: 'Refused',
         message: expect.stringMatching(
-          /^Delete of etcd-0 by alice refused: etcd-0 leads etcd cluster default\/etcd\..*Or delete a follower: etcd-1, etcd-2\./s,
+          /^Delete of etcd-0 by alice denied: etcd-0 leads etcd cluster default\/etcd\..*Or delete a follower: etcd-1, etcd-2\./s,
         ),
       },
     ]);
@@ -115,7 +115,7 @@ describe('a review records an Event', () => {
         type: 'Warning',
         reason: 'HandOffFailed',
         action: 'Refused',
-        message: expect.stringContaining('Eviction of etcd-0 by alice refused: '),
+        message: expect.stringContaining('Eviction of etcd-0 by alice denied: '),
       },
     ]);
     etcd.stop('etcd-1');
@@ -150,7 +150,7 @@ describe('a review records an Event', () => {
     expect((await reviewWithEvents(source, imageReview('etcd-1'))).told).toMatchObject([
       {
         reason: 'QuorumAtRisk',
-        message: expect.stringMatching(/^Restart of etcd-1 by alice refused: /),
+        message: expect.stringMatching(/^Restart of etcd-1 by alice denied: /),
       },
     ]);
   });
@@ -183,7 +183,7 @@ describe('a review records an Event', () => {
         type: 'Warning',
         reason: 'InternalError',
         action: 'Refused',
-        message: 'Delete of etcd-0 by alice refused: Denied, since the API server is away.',
+        message: 'Delete of etcd-0 by alice denied: Denied, since the API server is away.',
       },
     ]);
   });
@@ -198,7 +198,7 @@ describe('a review records an Event', () => {
     const { source } = cluster();
     const user = `eve\n\u202E${'x'.repeat(300)}`;
     const { told } = await reviewWithEvents(source, deleteReview('etcd-0', { user }));
-    expect(told[0]?.message).toMatch(/^Delete of etcd-0 by eve x{95}… refused: etcd-0 leads /);
+    expect(told[0]?.message).toMatch(/^Delete of etcd-0 by eve x{95}… denied: etcd-0 leads /);
   });
 });
 

@@ -106,7 +106,7 @@ export function buildEvents(change: Change, verdict: LockVerdict): readonly NewE
   const summary = `${operation} of ${formatResourceWithSubresource(change)} ${location.name} by ${formatUserName(user.name)}`;
   const common = { involvedObjects: listEventObjects(change, lock), type: 'Warning' } as const;
   if (message !== null) {
-    const deniedMessage = `${summary} refused: ${message}`;
+    const deniedMessage = `${summary} denied: ${message}`;
     return [{ ...common, reason: 'Locked', action: 'Refused', message: deniedMessage }];
   }
   const warningMessage = `${summary} allowed: ${warnings.join('; ')}`;
