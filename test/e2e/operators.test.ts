@@ -27,6 +27,8 @@ const statusSchema = z.object({
   volumes: z.record(z.string(), z.unknown()),
 });
 
+const eventsSchema = z.object({ items: z.array(z.object({ action: z.string().optional(), message: z.string() })) });
+
 let cluster: AutoProtected;
 let admin: KubeClient;
 /** A service account that may do anything, as those of deployment tools do. */
@@ -66,6 +68,13 @@ afterAll(async () => {
 /** Returns "allowed", or the refusal of a dry run. */
 function tryToDelete(path: string, client = admin): Promise<string> {
   return client.delete(path, { dryRun: ['All'] }).then(() => 'allowed', String);
+}
+
+/** Returns the messages of the Events that report a denial for the object. */
+async function readDenials(name: string): Promise<string> {
+  const text = await admin.requestText('GET', `${EVENTS}?fieldSelector=involvedObject.name=${name}`);
+  const { items } = eventsSchema.parse(JSON.parse(text));
+  return items.flatMap(({ action, message }) => (action === 'Refused' ? [message] : [])).join('\n');
 }
 
 async function listNames(path: string, name: string): Promise<readonly string[]> {
@@ -249,8 +258,7 @@ describe.concurrent.each([
     await settle(3);
     await setPolicy({ shutdown: 'Deny' });
     await admin.delete(`${CLUSTERS}/${name}`);
-    const readEvents = () => admin.requestText('GET', `${EVENTS}?fieldSelector=involvedObject.name=${name}`);
-    await expect.poll(readEvents, POLL).toMatch(/garbage-collector refused/);
+    await expect.poll(() => readDenials(name), POLL).toContain(GARBAGE_COLLECTOR);
     await expect
       .poll(() => admin.get(guard), POLL)
       .not.toHaveProperty('metadata.ownerReferences.0.kind', 'EtcdCluster');
@@ -297,8 +305,7 @@ describe('the protected etcd of an operator', () => {
     await waitUntilGone(cluster.api, `${PODS}/${absent}`, WAIT.timeoutMs);
 
     await admin.delete(`${MEMBERS}/${needed}`);
-    const readEvents = () => admin.requestText('GET', `${EVENTS}?fieldSelector=involvedObject.name=${needed}`);
-    await expect.poll(readEvents, POLL).toMatch(/garbage-collector refused/);
+    await expect.poll(() => readDenials(needed), POLL).toContain(GARBAGE_COLLECTOR);
     expect(await etcd.hasKey()).toBe(true);
     // The status may be from before the deletion, so have it written anew.
     await admin.patch(`${guard}/status`, { status: { health: null } });
