@@ -303,7 +303,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
           message: expect.stringMatching(
             new RegExp(
               `^${escapeRegExp(REFUSED)}The deletion of ${first.name} was allowed 7\\d s ago, but ` +
-                '.+\nNext: .* 4\\d s:\n  kubectl get pdb -n default\n',
+                'a PodDisruptionBudget or another webhook denied it\\.\nNext: look at the PDBs, and retry in 4\\d s:\n  kubectl get pdb -n default\n',
             ),
           ),
         });
@@ -390,7 +390,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(gone).toMatchObject({ exitCode: 0 });
       expect(gone.stderr.split('\n')).toStrictEqual([
         `Warning: Don't delete another member of etcd cluster default/scratch until ${first.name} is healthy again: 2 healthy voters remain, the minimum.`,
-        expect.stringMatching(`^Warning: ${first.name} .* emptyDir`),
+        `Warning: ${first.name} keeps its data on an emptyDir: the data is deleted with the pod.`,
       ]);
       // It comes back without the data that made it this member, and etcd refuses to start so.
       await rm(first.dataDir, { recursive: true });
@@ -427,7 +427,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(refused.stderr).toMatch(
         new RegExp(
           `^${escapeRegExp(FORBIDDEN)}etcd-guard can't reach etcd cluster default/scratch \\(.+\\), so ${names[0]} stays\\.\n` +
-            '.+ \\(on an emptyDir\\)\\.\n' +
+            'It is down, but its data would be deleted with the pod \\(on an emptyDir\\)\\.\n' +
             `Next: check etcd's pods\\. .+\n${overridePattern(names[0] ?? '')}\n\\[${names.map((name) => `${name} at \\S+:\\d+.*`).join(', ')}]$`,
         ),
       );
@@ -436,7 +436,9 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       const broken = await etcd.remove(...names);
       expect(broken.exitCode).toBe(0);
       expect(broken.stderr.split('\n')).toStrictEqual(
-        names.map((name): unknown => expect.stringMatching(`^Warning: .*${name} .*etcd-guard\\.io/break-glass`)),
+        names.map(
+          (name) => `Warning: etcd-guard allows deleting ${name} without a check: etcd-guard.io/break-glass is set.`,
+        ),
       );
     });
   });

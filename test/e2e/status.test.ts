@@ -319,7 +319,9 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
     const { leader, first } = await etcd.readRoles();
     const removed = await etcd.remove(leader.name, '--dry-run=server');
     expect(removed.exitCode).toBe(0);
-    expect(removed.stderr).toContain('kubectl describe etcdguard -n default etcd');
+    expect(removed.stderr).toContain(
+      `EtcdGuard default/etcd is not enforcing yet: it has never reached a quorum, so ${leader.name} is deleted without a check.`,
+    );
     await etcd.evict(first.name);
     await etcd.waitUntilGone(first.name);
     await etcd.bringBack(first);

@@ -96,7 +96,7 @@ async function expectProtectionUnderUnnamedAlarm(cluster: EtcdCluster): Promise<
     const leader = await cluster.waitForLeader();
     expect(await guard.review(buildDeleteReview(leader.name, HOST_PATH))).toMatchObject({
       allowed: false,
-      status: { message: expect.stringMatching(`leadership .*: ${UNNAMED}`) },
+      status: { message: expect.stringContaining(`leadership is not transferred: ${UNNAMED}`) },
     });
     expect((await cluster.waitForLeader()).id).toBe(leader.id);
 

@@ -6,7 +6,7 @@ const LET_THROUGH = { kind: 'allowed', reason: null, warnings: [] } as const;
 test('marks a dry run that etcd-guard did not judge as Unverifiable, unless the pod is not protected', () => {
   const guarded = toDryRunResult(LET_THROUGH, 'etcd-1', { guard: null, mustBeReviewed: true });
   expect(guarded).toMatchObject({ decision: 'allow', reason: 'Unverifiable' });
-  expect(guarded.message).toMatch(/etcd-1\. .*webhook/);
+  expect(guarded.message).toContain('would allow removing etcd-1. But no etcd-guard has reviewed it: ');
   expect(toDryRunResult(LET_THROUGH, 'web-1', { guard: null, mustBeReviewed: false })).toMatchObject({
     decision: 'allow',
     reason: null,

@@ -144,7 +144,7 @@ describe('data that is lost with its pod', () => {
   test('comes before TooFewVoters with one member, and after it with two', async () => {
     expect(await install({ on: 'a', container: SCRATCH })).toMatchObject({
       reason: 'DataNotPersistent',
-      message: expect.stringMatching(/PersistentVolumeClaim; .*etcdctl member add/),
+      message: expect.stringMatching(/a drain of its node deletes all of etcd's data.*; etcd stops/),
     });
     expect(await install({ on: 'ab', container: SCRATCH })).toMatchObject({
       reason: 'TooFewVoters',

@@ -164,7 +164,9 @@ describe('a card', () => {
   test('shows what is terminating or reserved, in the drawing too', () => {
     const markup = renderCard({ terminating: [1], reserved: [2] });
     expect(extractText(markup)).toMatch(/etcd-1 Follower .*Terminating/);
-    expect(extractText(markup)).toContain('Reserved ✓ Yes Spared');
+    expect(extractText(markup)).toContain(
+      'Reserved ✓ Yes Spared Its deletion was allowed a moment ago. The other pods are evaluated as if it were gone.',
+    );
     const drawing = /<svg[\s\S]*<\/svg>/.exec(markup)?.[0] ?? '';
     expect(drawing).toContain('terminating');
     expect(drawing).toContain('reserved');

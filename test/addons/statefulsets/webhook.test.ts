@@ -354,11 +354,13 @@ describe('deleting a StatefulSet without replicas that owns its PVCs', () => {
 
   test('is refused, and the refusal names both ways to proceed', async () => {
     expect(await answerTo(request)).toEqual(['Unverifiable']);
-    expect(denial).toContain('persistentVolumeClaimRetentionPolicy');
-    expect(denial).toContain('--cascade=orphan');
-    expect(denial?.split('\n')).toContain(
+    expect(denial?.split('\n')).toEqual([
+      'Deleting StatefulSet etcd is denied: it has no replicas, but its PVCs would be deleted with it (persistentVolumeClaimRetentionPolicy).',
+      'They may hold the only data of etcd cluster default/etcd.',
+      'Next: to keep the PVCs, add --cascade=orphan.',
+      'If you mean to delete the data, suspend its EtcdGuard, then retry:',
       `  kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"suspend":true}}'`,
-    );
+    ]);
     const orphaning = deleteRequest({ propagationPolicy: 'Orphan' }, stoppedSet('Delete'));
     expect(await answerTo(orphaning)).toEqual(['allowed']);
     api.put(guardObject({ spec: { suspend: true }, status: { voters: 3 } }));

@@ -59,7 +59,7 @@ describe('lastCheckTime', () => {
 
   test('shows after ten minutes that etcd-guard is probably down', () => {
     expect(describeStaleStatus(withShown({ lastCheckTime: '2026-03-04T11:48:00Z' }), NOW)).toEqual([
-      expect.stringMatching(/ 12 min\b.*kubectl get pods -n etcd-guard/),
+      'It has not been checked for 12 min: most likely etcd-guard is down, and deletions of its pods are not checked (kubectl get pods -n etcd-guard).',
     ]);
     expect(describeStaleStatus(withShown({ lastCheckTime: '2026-03-04T11:55:00Z' }), NOW)).toEqual([]);
     // One of an earlier version says nothing of it.

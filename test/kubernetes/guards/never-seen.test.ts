@@ -62,7 +62,7 @@ describe('an EtcdGuard that has never seen a quorum', () => {
     silenceAll();
     const verdict = await getVerdict('etcd-0');
     expect(verdict).toMatchObject({ kind: 'allow', reason: 'Unverifiable' });
-    expect(verdict.warnings.join()).toContain('kubectl describe etcdguard -n default etcd');
+    expect(verdict.warnings.join()).toMatch(/^EtcdGuard default\/etcd is not enforcing yet: /);
     expect(verdict.warnings.every((text) => text.length <= 256)).toBe(true);
     expect(Object(readStatus()['disruptedPods'])).toMatchObject({
       [api.at('Pod', 'etcd-0').metadata.uid]: { reason: 'Unverifiable' },

@@ -125,7 +125,9 @@ test('allows deleting a healthy follower whose PVC is being deleted, with a warn
   api.put(claimObject('data-etcd-2', { terminating: true }));
   const { kind, reason, warnings } = await judge('etcd-2');
   expect([kind, reason]).toEqual(['allow', 'Spared']);
-  expect(warnings).toContainEqual(expect.stringMatching(/^etcd-2 .* PVC data-etcd-2\b/));
+  expect(warnings).toContain(
+    'etcd-2 keeps its data on PVC data-etcd-2, which is being deleted: the data is deleted with the pod.',
+  );
 });
 
 test('does not count on a member whose PVC is being deleted, but allows deleting that member', async () => {
