@@ -15,8 +15,6 @@ const PASSWORD = 'canary-4f1c9be2';
 const PROTECT = 'etcd-guard.io/protect';
 const GUARDS = '/apis/etcd-guard.io/v1alpha1';
 const PATIENT = { timeoutMs: 60_000, intervalMs: 250 };
-/** A namespace that is retried goes to the end of the queue, so any one may have to wait for all others. */
-const WHOLE_QUEUE = { ...PATIENT, timeoutMs: 480_000 };
 
 const shapeSchema = z.object({
   etcd: z.enum(['plain', 'single', 'selfSigned', 'password', 'mutual']),
@@ -95,14 +93,14 @@ async function install(shape: string, namespace = shape, names = ['etcd']): Prom
   }
 }
 
-function waitUntilInForce(namespace: string, name = 'etcd', options = PATIENT) {
+function waitUntilInForce(namespace: string, name = 'etcd') {
   return until(
     `${namespace}/${name} is in force`,
     async () => {
       const guard = await admin.get(`${getGuardsPath(namespace)}/${name}`);
       return guard.status?.['quorumSeenTime'] !== undefined && guard;
     },
-    options,
+    PATIENT,
   );
 }
 
@@ -283,7 +281,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       const answers = new Set<string>();
       for (const tenant of tenants) {
         answers.add(await tryDeleteIn('flags'));
-        for (const name of names) await waitUntilInForce(tenant, name, WHOLE_QUEUE);
+        for (const name of names) await waitUntilInForce(tenant, name);
       }
       expect([...answers].filter((answer) => !LEADS.test(answer))).toEqual([]);
       expect(await admin.requestText('GET', '/metrics')).not.toMatch(/^apiserver_flowcontrol_rejected_requests_total/m);
