@@ -104,6 +104,20 @@ function waitUntilInForce(namespace: string, name = 'etcd') {
   );
 }
 
+/** Waits until at least `wanted` EtcdGuards are in force in these namespaces, and returns their number. */
+function waitUntilCountInForce(namespaces: readonly string[], wanted: number): Promise<number> {
+  const countInForce = async () => {
+    const guards = await admin.list(`${GUARDS}/etcdguards`);
+    const { length } = guards.filter(
+      ({ metadata, status }) =>
+        namespaces.includes(metadata.namespace ?? '') && status?.['quorumSeenTime'] !== undefined,
+    );
+    return length >= wanted && length;
+  };
+  // The list is long, so it is read less often than a single object.
+  return until(`${wanted} EtcdGuards are in force`, countInForce, { ...PATIENT, intervalMs: 2_000 });
+}
+
 async function waitForGuards(namespace: string, names: readonly string[]): Promise<void> {
   const listGuardsFound = async () => (await admin.list(getGuardsPath(namespace))).map(({ metadata }) => metadata.name);
   await expect.poll(listGuardsFound, { timeout: PATIENT.timeoutMs }).toEqual(names);
@@ -279,9 +293,11 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       await Promise.all(tenants.map((one) => slots.run(() => install('one-member', one, names))));
       await cluster.startReplica();
       const answers = new Set<string>();
-      for (const tenant of tenants) {
-        answers.add(await tryDeleteIn('flags'));
-        for (const name of names) await waitUntilInForce(tenant, name);
+      // Counted, not awaited by name: a namespace that is retried goes to the end of the queue.
+      let inForce = 0;
+      for (let wanted = 1; wanted <= tenants.length * names.length; wanted += 1) {
+        if (wanted % names.length === 1) answers.add(await tryDeleteIn('flags'));
+        if (inForce < wanted) inForce = await waitUntilCountInForce(tenants, wanted);
       }
       expect([...answers].filter((answer) => !LEADS.test(answer))).toEqual([]);
       expect(await admin.requestText('GET', '/metrics')).not.toMatch(/^apiserver_flowcontrol_rejected_requests_total/m);
