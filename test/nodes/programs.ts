@@ -11,6 +11,7 @@ export interface Outcome {
   readonly succeeded: boolean;
   /** Standard output and standard error. */
   readonly output: string;
+  readonly stdout: string;
 }
 
 type RunOptions = Pick<Options, 'cwd' | 'cancelSignal' | 'timeout'>;
@@ -27,15 +28,18 @@ export async function attempt(program: string, words: readonly string[], options
   });
   log(`[${child.pid}] $ ${program} ${words.join(' ')}`);
   for await (const line of child.iterable({ from: 'all' })) log(`[${child.pid}] ${line}`);
-  const { failed, all, shortMessage } = await child;
-  return { succeeded: !failed, output: all || (shortMessage ?? '') };
+  const { failed, all, stdout, shortMessage } = await child;
+  return { succeeded: !failed, output: all || (shortMessage ?? ''), stdout };
 }
 
-/** Like `attempt`, but returns the output, and throws if the program fails. */
+/**
+ * Like `attempt`, but throws if the program fails. Returns standard output only, since kubectl may log to standard
+ * error even when it succeeds.
+ */
 export async function run(program: string, words: readonly string[], options: RunOptions = {}): Promise<string> {
-  const { succeeded, output } = await attempt(program, words, options);
+  const { succeeded, output, stdout } = await attempt(program, words, options);
   if (!succeeded) throw new Error(`${program} ${words.join(' ')} failed:\n${output}`);
-  return output;
+  return stdout;
 }
 
 export const kubectl = (...words: readonly string[]): Promise<string> => run('kubectl', words);
