@@ -49,6 +49,8 @@ story_show() {
   story_code=0
   story_output="$(story_ask "$@" 2>&1)" || story_code=$?
   if [ -n "$story_output" ]; then printf '%s\n' "$story_output"; fi
+  # kubectl may log even when it succeeds, and its log lines are not part of the answer.
+  story_output="$(sed -E '/^[EIW][0-9]{4} [0-9:.]+ +[0-9]+ [a-z_]+\.go:[0-9]+] /d' <<<"$story_output")"
 }
 
 story_run() {

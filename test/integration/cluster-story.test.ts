@@ -57,3 +57,19 @@ describe('a wait on a cluster', () => {
     expect(stderr).toContain(`waited ${TIMEOUT_S} s for etcd`);
   });
 });
+
+test("prints kubectl's log lines, but leaves them out of the output that a step checks", async () => {
+  const logLine = 'E0102 03:04:05.678901   16526 websocket.go:296] Unknown stream id 1, discarding message';
+  const kubectl = join(scratch.path, 'kubectl');
+  await writeFile(kubectl, `#!/bin/sh\necho '${logLine}' >&2\necho 'Warning: slow' >&2\necho value\n`, { mode: 0o755 });
+  const script = [
+    'set -euo pipefail',
+    `root='${ROOT}' kubectl=('${kubectl}')`,
+    '. "$root/scripts/lib/cluster-story.sh"',
+    'story_run exec etcd-0',
+    'echo "$story_output" >&2',
+  ].join('\n');
+  const { stdout: printed, stderr: checked } = await execa('bash', ['-c', script, 'story']);
+  expect(printed).toContain(logLine);
+  expect(checked).toBe('Warning: slow\nvalue');
+});
