@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { run } from './programs.ts';
+
+// Importing the real log creates a folder that stays.
+vi.mock('./log.ts', () => ({ log: () => undefined }));
 
 const SCRIPT = 'echo "a log line" >&2; echo "the answer"';
 
