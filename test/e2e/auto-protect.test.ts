@@ -93,11 +93,11 @@ async function install(shape: string, namespace = shape, names = ['etcd']): Prom
   }
 }
 
-function waitUntilInForce(namespace: string, name = 'etcd') {
+function waitUntilInForce(namespace: string) {
   return until(
-    `${namespace}/${name} is in force`,
+    `${namespace}/etcd is in force`,
     async () => {
-      const guard = await admin.get(`${getGuardsPath(namespace)}/${name}`);
+      const guard = await admin.get(`${getGuardsPath(namespace)}/etcd`);
       return guard.status?.['quorumSeenTime'] !== undefined && guard;
     },
     PATIENT,
