@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Builds a release as .github/workflows/release.yml does, and uses it on a whole cluster from an otherwise empty folder,
-# by the commands of docs/releases.md: upgrade from the latest release, rollback, installation, restore and uninstall.
+# Builds a release as .github/workflows/release.yml does, and uses it on a whole cluster from an otherwise empty
+# directory. It runs the commands of docs/releases.md: upgrade from the latest release, rollback, installation, restore
+# and uninstall.
 #
 #   scripts/e2e-release.sh --context NAME
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Provides an etcd that demands a login for Status, as 3.4.42, 3.5.28, 3.6 and later do, and prints the
+# Provides an etcd that requires authentication for Status, as 3.4.42, 3.5.28, 3.6 and later do, and prints the
 # directory that has its etcd and etcdctl: the only line on stdout, progress goes to stderr.
 #
 #   scripts/login-etcd.sh [--quick]

@@ -4,19 +4,23 @@
 #
 #   scripts/patch-ca-bundle.sh [CA_FILE] [option]...
 #
-#   CA_FILE               PEM, one certificate or several; without it ca.crt of the Secret
-#   --secret NAME         (default etcd-guard-tls)
-#   -n, --namespace NS    of the Secret and of the Service (default etcd-guard)
-#   --service NAME        (default etcd-guard)
+#   CA_FILE               a PEM file with one or more CA certificates (default: ca.crt of the Secret)
+#   --secret NAME         the Secret that contains ca.crt (default etcd-guard-tls)
+#   -n, --namespace NS    the namespace of the Secret and the Service (default etcd-guard)
+#   --service NAME        etcd-guard's Service (default etcd-guard)
 #   --configuration NAME  the ValidatingWebhookConfiguration (default etcd-guard)
-#   --check               change nothing; exit code 3 if there is something to change
+#   --check               change nothing, and exit with code 3 if a caBundle differs from the CA
 #   --help                this text
 #
-#   KUBECTL               which kubectl, with arguments if need be (default kubectl)
+# Environment:
+#   KUBECTL               the kubectl command, with optional arguments (default kubectl)
 #
-# All webhooks of the configuration are written, except those that name another Service. To replace a
-# CA without a gap: first write the old and the new one together, then serve the new
-# certificate, then write the new one alone.
+# The script updates all webhooks of the configuration, except webhooks that call another Service.
+#
+# To replace a CA without downtime:
+#   1. Run the script with a file that contains both the old CA and the new CA.
+#   2. Make etcd-guard serve the new certificate.
+#   3. Run the script with only the new CA.
 set -euo pipefail
 
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; }
@@ -116,15 +120,15 @@ done <"$work/webhooks"
 [ "$ours" -gt 0 ] ||
   die "no webhook of $configuration names Service $namespace/$service or a URL"
 if [ "$wrong" -eq 0 ]; then
-  say "nothing to change: $ours of $configuration trust $from"
+  say "nothing to change: all of etcd-guard's webhooks in $configuration trust $from"
   exit 0
 fi
 if [ -n "$check" ]; then
-  say "$wrong of $ours in $configuration do not trust exactly $from"
+  say "the caBundle of $wrong of $ours webhooks in $configuration differs from $from"
   exit 3
 fi
 printf '[%s]\n' "$operations" >"$work/patch.json"
 "${kubectl[@]}" patch validatingwebhookconfiguration "$configuration" --type=json \
   --patch "$(cat "$work/patch.json")" >/dev/null ||
   die "ValidatingWebhookConfiguration $configuration was not changed"
-say "$wrong of $ours in $configuration now trust $from"
+say "$wrong of $ours webhooks in $configuration now trust $from"

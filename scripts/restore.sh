@@ -3,9 +3,10 @@
 #
 #   scripts/restore.sh NAMESPACE STATEFULSET [OPTION]... [-- FLAG...]
 #
-#   KUBECTL           which kubectl, with arguments such as --context if need be (default kubectl)
-#   BUSYBOX_IMAGE     as --busybox-image
-#   RESTORE_TIMEOUT   as --timeout, in seconds
+# Environment:
+#   KUBECTL           the kubectl command, with optional arguments such as --context (default kubectl)
+#   BUSYBOX_IMAGE     the same as --busybox-image
+#   RESTORE_TIMEOUT   the same as --timeout, in seconds
 #
 set -euo pipefail
 

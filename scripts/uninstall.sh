@@ -1,17 +1,20 @@
 #!/usr/bin/env bash
-# Removes etcd-guard from a cluster. The webhook configurations and admission policies are deleted first, so nothing is
-# refused any more even if a later step fails. It is safe to run again, and on a partial installation.
-# It does not touch etcd's pods or their data. At the end it counts the pods that still have injected content.
-# Deletion protection ends, so first look for PVCs that the garbage collector is waiting for (docs/upgrading.md#uninstall).
+# Removes etcd-guard from a cluster. The webhook configurations and admission policies are deleted first, so no request
+# is denied any more even if a later step fails. You can run the script again, and on a partial installation.
+# The script does not delete etcd's pods or their data. At the end it counts the pods that still have injected content.
+#
+# Warning: Deletion protection ends. Kubernetes then deletes the PVCs whose owner was deleted, and their data is lost.
+# Look for such PVCs first (docs/upgrading.md#uninstall).
 #
 #   uninstall.sh [--keep-guards] [--dry-run]
 #
-#   --keep-guards   keep what was set up for each etcd: the EtcdGuards, the ExclusiveLocks, their CRDs, the labels,
-#                   and the permissions to read their Secrets. A new installation then protects the same etcds
+#   --keep-guards   keep the EtcdGuards, the ExclusiveLocks, their CRDs, the labels, and the permissions to read
+#                   etcd's Secrets. A new installation then protects the same etcd clusters
 #   --dry-run       only print the commands
 #   --help          this text
 #
-#   KUBECTL         which kubectl, with arguments if need be (default kubectl)
+# Environment:
+#   KUBECTL         the kubectl command, with optional arguments (default kubectl)
 #
 # Without --keep-guards, all EtcdGuards and ExclusiveLocks of the cluster are deleted.
 set -euo pipefail
@@ -57,7 +60,7 @@ if [ -z "$dry_run" ]; then
   "${kubectl[@]}" get namespaces >/dev/null || { say 'the API server does not answer: nothing was changed'; exit 1; }
 fi
 
-run 'the webhook configurations: deletions of pods and changes of locked objects may still be refused' \
+run 'the webhook configurations: deletions of pods and changes of locked objects may still be denied' \
   delete validatingwebhookconfiguration etcd-guard etcd-guard-locks --ignore-not-found
 if [ -n "$failed" ]; then
   say 'stopping here: with its webhook configuration but without etcd-guard, no etcd pod could be deleted'

@@ -1,28 +1,30 @@
 #!/usr/bin/env bash
-# Makes a serving certificate for etcd-guard by hand. Not needed where etcd-guard makes its own, or
-# cert-manager does: see docs/certificates.md.
+# Creates a serving certificate for etcd-guard. You don't need this script if etcd-guard or cert-manager issues the
+# certificate: see docs/certificates.md.
 #
 #   scripts/webhook-certs.sh [option]... DIRECTORY
 #
-# Leaves ca.crt, tls.crt and tls.key in DIRECTORY, for --tls-cert and --tls-key and for
-# scripts/patch-ca-bundle.sh. Without --signer also ca.key: whoever has it can pose as the webhook.
+# The script writes ca.crt, tls.crt and tls.key into DIRECTORY. Pass tls.crt and tls.key to etcd-guard with --tls-cert
+# and --tls-key, and pass ca.crt to scripts/patch-ca-bundle.sh. Without --signer, the script also writes ca.key.
+# Keep ca.key secret: anyone who has that file can impersonate the webhook.
 #
-#   -n, --namespace NS    of the Service (default etcd-guard)
-#   --service NAME        (default etcd-guard)
-#   --name NAME           one more DNS name or IP address (repeatable), for a webhook that is called by URL
-#   --days N              how long tls.crt is to be valid (default 365)
-#   --reuse-ca            sign with the ca.crt and ca.key that are in DIRECTORY: nothing else need change
-#   --signer NAME         have it signed through the cluster's certificates.k8s.io API
-#   --ca FILE             that signer's CA, which the API does not provide
-#   --secret NAME         also store it as this Secret, of type kubernetes.io/tls
+#   -n, --namespace NS    the namespace of the Service and the Secret (default etcd-guard)
+#   --service NAME        etcd-guard's Service (default etcd-guard)
+#   --name NAME           an additional DNS name or IP address, for a webhook that is called by URL (repeatable)
+#   --days N              how many days tls.crt is valid (default 365)
+#   --reuse-ca            sign with the ca.crt and ca.key in DIRECTORY, so that the caBundle stays valid
+#   --signer NAME         request the certificate from this signer, through the cluster's certificates.k8s.io API
+#   --ca FILE             the signer's CA; required with --signer, because the API does not provide the CA
+#   --secret NAME         also store the certificate and its key in this Secret, of type kubernetes.io/tls
 #   --help                this text
 #
-#   KUBECTL               which kubectl, with arguments if need be (default kubectl)
+# Environment:
+#   KUBECTL               the kubectl command, with optional arguments (default kubectl)
 #
-# --signer takes a signer that was installed for such certificates, for instance
-# clusterissuers.cert-manager.io/NAME or beta.eks.amazonaws.com/app-serving. None of Kubernetes' own
-# will do: they sign for kubelets and for clients of the API server, and kubernetes.io/legacy-unknown
-# is gone from certificates.k8s.io/v1. The request is approved here, so you need the permission to approve it.
+# --signer requires a signer that issues serving certificates, such as clusterissuers.cert-manager.io/NAME or
+# beta.eks.amazonaws.com/app-serving. Kubernetes' built-in signers don't work: they sign only for kubelets and for
+# clients of the API server, and certificates.k8s.io/v1 does not accept kubernetes.io/legacy-unknown.
+# The script approves its own CertificateSigningRequest, so you need permission to approve requests for the signer.
 set -euo pipefail
 
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; }
@@ -66,7 +68,7 @@ if [ -n "$signer" ]; then
   [ -r "$ca_file" ] || die "$ca_file can't be read"
   [ -z "$reuse" ] || die '--signer and --reuse-ca exclude each other'
 elif [ -n "$ca_file" ]; then
-  die '--ca goes with --signer'
+  die '--ca requires --signer'
 fi
 read -ra kubectl <<<"${KUBECTL:-kubectl}"
 command -v openssl >/dev/null || die 'openssl is not installed'

@@ -327,7 +327,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
         exitCode: 0,
         stderr: [
           'patch-ca-bundle.sh: left alone: webhook other.etcd-guard.io, which is for Service elsewhere/etcd-guard',
-          'patch-ca-bundle.sh: 2 of 2 in by-hand now trust ca.crt of Secret etcd-guard/etcd-guard-tls',
+          'patch-ca-bundle.sh: 2 of 2 webhooks in by-hand now trust ca.crt of Secret etcd-guard/etcd-guard-tls',
         ].join('\n'),
       });
       const { 'ca.crt': ca = '' } = await readStored();

@@ -1,16 +1,18 @@
 #!/usr/bin/env bash
-# Makes a CA and the three Secrets that components/tls asks for, with openssl and kubectl.
-# Run again it renews the certificates under the same CA, which it keeps in DIR; etcd and
-# etcd-guard take up the new ones without a restart.
+# Creates a CA and the three Secrets that components/tls requires, with openssl and kubectl.
+# If you run the script again, it renews the certificates with the same CA, which it keeps in DIR. etcd and etcd-guard
+# load the new certificates without a restart.
 #
 #   deploy/etcd/components/tls/make-certificates.sh [DIR]
 #
-#   DIR          where the CA's key and the certificates are kept (default ./etcd-certificates);
-#                whoever reads ca.key in there can read and write all of etcd
-#   NAMESPACE    the namespace of etcd (default etcd); made if it does not exist
-#   DAYS         how long the certificates are valid (default 365); the CA: ten years
-#   DRY_RUN=1    only makes the files
-#   KUBECTL      which kubectl, with arguments if need be (default kubectl)
+#   DIR          the directory for the CA's key and the certificates (default ./etcd-certificates).
+#                Keep ca.key secret: anyone who has that file can read and write all of etcd's data
+#
+# Environment:
+#   NAMESPACE    etcd's namespace, which is created if it does not exist (default etcd)
+#   DAYS         how many days the certificates are valid (default 365). The CA is valid for ten years
+#   DRY_RUN=1    only create the files, and change nothing in the cluster
+#   KUBECTL      the kubectl command, with optional arguments (default kubectl)
 set -euo pipefail
 
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; }
