@@ -1,8 +1,10 @@
-import { expect, test, vi } from 'vitest';
+import { rm } from 'node:fs/promises';
+import { afterAll, expect, test } from 'vitest';
+import { FOLDER } from './log.ts';
 import { run } from './programs.ts';
 
-// Importing the real log creates a folder that stays.
-vi.mock('./log.ts', () => ({ log: () => undefined }));
+// Importing the log creates its directory.
+afterAll(() => rm(FOLDER, { recursive: true }));
 
 const SCRIPT = 'echo "a log line" >&2; echo "the answer"';
 
