@@ -16,4 +16,4 @@ resources:
 images:
   # To take it from a registry of yours, see deploy/components/private-registry.
   - name: etcd-guard
-    newTag: 0.4.1
+    newTag: 0.5.0
