@@ -52,6 +52,7 @@ describe('a command with its defaults', () => {
         clients: null,
         metricsTls: null,
         metricsTokenFile: null,
+        mode: 'enforce',
         certificate: {
           secret: 'etcd-guard-tls',
           service: 'etcd-guard',

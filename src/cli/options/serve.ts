@@ -1,4 +1,5 @@
 import { parseListenAddress, type ListenAddress } from '../../webhook/server/listen.ts';
+import { MODES } from '../../webhook/admission/mode.ts';
 import { LOG_LEVELS } from '../../telemetry/logger.ts';
 import { defineOptions, type Arguments, type Command } from './arguments.ts';
 import { parseGuardsConfig } from './kubernetes.ts';
@@ -40,6 +41,10 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid E
     ],
     '--kubeconfig FILE':
       "the kubeconfig file (default: `KUBECONFIG`, then the pod's service account, then `~/.kube/config`). A process that you start by hand may take over writing the status of the EtcdGuards",
+    '--mode MODE': [
+      'enforce, or audit to allow every request and only report what would be denied',
+      { choices: MODES, default: 'enforce' },
+    ],
     '--listen HOST:PORT': ['the HTTPS address of the webhook; port 0 picks a free port', { default: '0.0.0.0:8443' }],
     '--metrics-listen HOST:PORT': [
       'the address for [metrics](metrics.md), health checks and the status page, over plain HTTP',
@@ -118,6 +123,7 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid E
     return {
       command: 'serve' as const,
       guards,
+      mode: args.getChoice('mode', MODES),
       listen: parseListenOption(args, 'listen'),
       metricsListen: parseListenOption(args, 'metrics-listen'),
       /**
