@@ -173,13 +173,13 @@ describe('the chart', () => {
     ]);
   });
 
-  test.each<Release>([
-    { kubernetes: '1.29.9' },
-    { kubernetes: '1.29.9', values: set(['matchConditions.enabled', true]) },
-    { values: set(['matchConditions.enabled', false]) },
-  ])('refuses FailForEtcd without match conditions: %j', async (release) => {
+  test.each<[Release, string]>([
+    [{ kubernetes: '1.29.9' }, 'Kubernetes 1.30'],
+    [{ kubernetes: '1.29.9', values: set(['matchConditions.enabled', true]) }, 'Kubernetes 1.30'],
+    [{ values: set(['matchConditions.enabled', false]) }, 'match conditions'],
+  ])('refuses FailForEtcd without match conditions: %j', async (release, needed) => {
     const values = { ...release.values, ...FAIL_FOR_ETCD };
-    await expect(renderText({ ...release, values })).rejects.toThrow('FailForEtcd needs Kubernetes 1.30');
+    await expect(renderText({ ...release, values })).rejects.toThrow(`FailForEtcd needs ${needed}`);
   });
 
   test.each([

@@ -179,6 +179,19 @@ describe('with hostNetwork', () => {
   });
 });
 
+// Terraform's helm_template reports 1.20 unless it is given a version.
+test.each([
+  { enabled: true, failurePolicy: 'FailForEtcd', deletionProtection: true },
+  { failurePolicy: 'FailForEtcd' },
+  { deletionProtection: true },
+  { enabled: true },
+])('autoProtect %j on Kubernetes 1.20 fails with that version, and names --kube-version', async (autoProtect) => {
+  const rendered = runHelm({ autoProtect }, 'template', join(ROOT, CHART), '--kube-version=1.20.0');
+  await expect(rendered).rejects.toMatchObject({
+    stderr: expect.stringMatching(/needs Kubernetes 1\.30 or newer, but Helm reports v1\.20\.0\. .*--kube-version/),
+  });
+});
+
 test("the latest release's defaults, which --reuse-values keeps, render the same", async ({ onTestFinished }) => {
   const chart = await createTemporaryDirectory('reused-values');
   onTestFinished(() => chart.remove());
