@@ -335,8 +335,7 @@ function describeLocation({ data }: DataLoss): string {
 /** Returns advice on how to reduce the number of members safely, or to stop etcd. */
 function buildAdvice(shrink: Shrink): readonly Advice[] {
   const { operation, to, firstOrdinals } = shrink;
-  const intent = shrink.dataLoss?.isTotal ? 'stop etcd and lose its data' : 'stop etcd';
-  const stopAdvice = buildSuspendAdvice(shrink, intent);
+  const stopAdvice = buildSuspendAdvice(shrink, describeUncheckedShrink(shrink));
   if (operation === 'delete') return [['to keep the pods, add --cascade=orphan'], stopAdvice];
   if (operation === 'recreate')
     return [['to replace one pod at a time, set updateStrategy to RollingUpdate'], stopAdvice];
@@ -344,6 +343,13 @@ function buildAdvice(shrink: Shrink): readonly Advice[] {
   const removalStep =
     firstOrdinals === undefined ? 'for fewer members, remove them' : 'remove one pod at a time, and remove its member';
   return [[`${removalStep} from etcd first: see ${REMOVAL_LINK}`], stopAdvice];
+}
+
+/** Says what the request does once the EtcdGuard is suspended. */
+function describeUncheckedShrink({ dataLoss, deletesClaims, protectedBy }: Shrink): string {
+  if (dataLoss?.isTotal) return 'stop etcd and lose its data';
+  const mayLoseData = dataLoss !== undefined || (deletesClaims === true && protectedBy === undefined);
+  return mayLoseData ? 'stop etcd, and can afford to lose the data of these pods' : 'stop etcd';
 }
 
 /** Flux applies nothing of a commit whose dry run is refused, so `suspend` has to be in place before the shrink. */

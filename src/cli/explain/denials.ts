@@ -15,7 +15,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       'POD leads etcd cluster NAME',
       'All writes pass through this member. If the message continues with "and can\'t be …", the quorum also needs this member, so an eviction is denied too: see QuorumAtRisk. If the message says that leadership is not transferred, see CorruptAlarm.',
-      'Evict the pod, with the command in the message or with `kubectl drain`. etcd-guard then transfers leadership first.',
+      'Evict the pod, with the command in the message. etcd-guard then transfers leadership first. It does the same for `kubectl drain`, which evicts all pods on the node.',
       `Or transfer leadership yourself, then retry: \`${formatGuardCommand('handoff POD -n NS --yes')}\`.`,
     ],
     [
@@ -85,7 +85,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       '… the node of MEMBER is still drained, or down',
       'Another control-plane node has no running stand-in, so it may reboot at any moment.',
-      'When that node is back: `kubectl uncordon NODE`.',
+      'When that node is back, uncordon it. Any pod can then start on that node: `kubectl uncordon NODE`.',
     ],
     [
       '… a cluster of … can spare none',
@@ -108,7 +108,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       '… StatefulSet NAME … would stop etcd cluster NAME',
       'The message may also say "would leave … too few voters". The change would remove more pods than the cluster can spare. The change scales or deletes the StatefulSet, changes its start ordinal, or sets a new pod template with updateStrategy Recreate.',
       'To scale down, remove the members from etcd first. To keep the pods of a StatefulSet that you delete, add --cascade=orphan. To replace the pods one at a time, set updateStrategy to RollingUpdate.',
-      `To stop etcd, suspend its EtcdGuard, then retry: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
+      `To stop etcd, suspend its EtcdGuard, then retry. Data on emptyDirs is then lost, and so are PVCs that the StatefulSet's retention policy deletes: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
     ],
   ],
   QuorumLost: [
@@ -122,7 +122,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       '… Its node NODE is not Ready',
       'While etcd has no leader, a pod on a lost node can be deleted, unless its data would stay on that node or etcd may still be running there. The message says which applies.',
       'Bring the node back.',
-      'Only after that machine has been powered off permanently: `kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`. Each pod whose data outlives the pod can then be deleted. Members with data on a hostPath start empty on their new node, and have to be replaced or restored.',
+      'Only after that machine has been powered off permanently, declare it out of service. Kubernetes then force-deletes all pods on that node, including those of other workloads, and detaches their volumes: `kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`. etcd-guard then allows the deletion of each etcd pod whose data outlives the pod. Members with data on a hostPath start empty on their new node, and have to be replaced or restored.',
     ],
   ],
   Unverifiable: [

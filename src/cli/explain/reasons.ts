@@ -51,7 +51,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   AmbiguousGuard: [
     'denied',
     "More than one EtcdGuard selects the pod. etcd-guard can't tell which cluster the pod belongs to, or which EtcdGuard must record its deletion.",
-    describeOverride('skips all checks, so etcd may stop'),
+    describeOverride('skips all checks, so etcd may stop, and data that does not outlive the pod is lost'),
   ],
   KnownDown: [
     'allowed',
@@ -61,7 +61,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   Unverifiable: [
     'denied (with policy.unknown Allow: allowed with a warning)',
     "etcd-guard can't determine the state of the etcd cluster, so it denies the deletion. With policy.unknown: AllowUntilSeen, deletions are allowed until etcd-guard first sees a quorum of this cluster. With policy.quorum: Warn, the hung member of a one-member cluster can be deleted if its data outlives its pod.",
-    describeOverride('skips all checks, so etcd may stop'),
+    describeOverride('skips all checks, so etcd may stop, and data that does not outlive the pod is lost'),
   ],
   NotAMember: [
     'allowed',
@@ -76,7 +76,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   LeaderProtected: [
     'denied; for callers in policy.handOff, leadership is transferred first',
     "The pod's member is the leader, or is about to become the leader. If the leader is killed, writes stall until a new leader is elected.",
-    describeOverride('writes may stall, and the quorum is not checked'),
+    describeOverride('writes may stall, the quorum is not checked, and data that does not outlive the pod is lost'),
   ],
   QuorumLost: [
     'denied',
@@ -119,7 +119,7 @@ const OTHER_REASONS: Explanations = {
   InternalError: [
     'denied',
     'etcd-guard could not read the EtcdGuards or pods, or has a bug.',
-    'Override (the pods and PVCs of a running etcd cluster can then be deleted): `kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io`. Before Kubernetes 1.30 leave out the last argument.',
+    'Override (switches off etcd-guard and its locks in all namespaces, so the pods and PVCs of any running etcd cluster can be deleted): `kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io`. Before Kubernetes 1.30 leave out the last argument.',
   ],
   HandOffRefused: [
     'denied (Event)',

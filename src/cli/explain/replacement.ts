@@ -8,6 +8,7 @@ export const SEE_REPLACEMENT_STEPS = 'steps below';
 
 /** The steps to replace a member and its data, for users without docs/repair.md at hand. */
 export const REPLACEMENT_STEPS: readonly string[] = [
+  "These steps delete the member's data. Continue only if the other members are healthy and have a quorum. Otherwise this member may have the last copy.",
   'If the member is the leader, transfer leadership: `etcd-guard handoff POD -n NS --yes`.',
   "Note the member's id and peer URL from `etcdctl member list`. Then remove the member: `etcdctl member remove ID`.",
   'Delete its PVC, which is removed once the pod is gone: `kubectl delete pvc PVC -n NS --wait=false`.',

@@ -10,6 +10,7 @@ import {
 import { describeOperatorCheck } from '../operator.ts';
 import { formatBreakGlassCommand, describeInactiveBreakGlass } from '../rules/break-glass.ts';
 import { type TargetFacts, type PodFacts } from '../situation.ts';
+import { formatSuspendCommand } from './guard-command.ts';
 import { describeLostNode } from './lost-node.ts';
 import { describeMissingVoters } from './missing-voters.ts';
 import {
@@ -41,9 +42,24 @@ export function formatPodDenial(context: RuleContext, { offersOverride = false, 
   const override = offersOverride || breakGlassProblem !== null ? [buildOverrideAdvice(context)] : [];
   return formatDenial({
     why: [...parts.why, ...lostNode.why, breakGlassProblem ?? '', describeOperatorCheck(context.situation)],
-    next: [...lostNode.next, ...parts.next, ...override],
+    next: [...lostNode.next, ...parts.next.map((step) => withRiskOfSuspending(step, context)), ...override],
     details: parts.details ?? formatClusterSummary(context),
   });
+}
+
+/** Returns a clause on the data that an unchecked deletion would destroy, or null if the data outlives the pod. */
+function describeUncheckedLoss({ guard, situation: { target } }: RuleContext): string | null {
+  // Stand-in pods hold no etcd data.
+  if (target.data.kind === 'retained' || guard?.membersRunOnNodes === true) return null;
+  return `the data of ${target.name} ${target.data.kind === 'lost' ? 'is' : 'may be'} lost with its pod`;
+}
+
+/** Adds the possible loss of data to a step that suspends the EtcdGuard. Returns any other step unchanged. */
+function withRiskOfSuspending(step: Advice, context: RuleContext): Advice {
+  const [text, command] = step;
+  const loss = describeUncheckedLoss(context);
+  if (loss === null || context.guard === null || command !== formatSuspendCommand(context.guard)) return step;
+  return [`${text}. Note that ${loss}`, command];
 }
 
 function buildOverrideAdvice(context: RuleContext): Advice {
@@ -77,7 +93,8 @@ function describeOverrideRisk(context: RuleContext): string {
   if (view?.leader.kind === 'leaderless') return describeRiskWithoutLeader(situation.target);
   if (findLastCopyRisk(context) !== null) return 'data may be lost';
   if (isHangingWithData(context)) return 'its data stays';
-  return describeRiskToQuorum(context);
+  const loss = describeUncheckedLoss(context);
+  return `${describeRiskToQuorum(context)}${loss === null ? '' : `; ${loss}`}`;
 }
 
 function describeRiskToQuorum(context: RuleContext): string {
@@ -87,7 +104,7 @@ function describeRiskToQuorum(context: RuleContext): string {
   // Re-adding the member needs a quorum, which a two-voter cluster lacks once that member's data is
   // lost.
   const isPermanent = view.voters <= 2 && situation.target.data.kind === 'lost';
-  return isPermanent ? 'etcd stops permanently, as the data is deleted with the pod' : 'etcd stops until it is back';
+  return isPermanent ? 'etcd stops permanently' : 'etcd stops until it is back';
 }
 
 /**

@@ -27,12 +27,11 @@ export function describeLostNode(context: RuleContext): Pick<DenialParts, 'why' 
 function buildOutOfServiceAdvice(node: string, { kind }: ReasonToStay): readonly Advice[] {
   // The taint does not free a pod whose data would go with it.
   if (kind === 'DataGoesWithPod') return [];
-  const effect =
-    kind === 'StandIn' || kind === 'DataOnHostPath'
-      ? 'Its pods may then go, but its members have to be replaced or restored'
-      : 'Its pods then start elsewhere';
+  const effect = "Kubernetes then force-deletes all pods on that node, not only etcd's, and detaches their volumes";
+  const staysBehind = kind === 'StandIn' || kind === 'DataOnHostPath';
+  const repair = staysBehind ? '. Its members have to be replaced or restored' : '';
   const command = `kubectl taint node ${quoteForShell(node)} ${OUT_OF_SERVICE_TAINT}`;
-  return [[`only once that machine is permanently off, declare it out of service. ${effect}`, command]];
+  return [[`only once that machine is permanently off, declare it out of service. ${effect}${repair}`, command]];
 }
 
 function describeReasonToStay(reason: ReasonToStay): string {

@@ -225,14 +225,24 @@ function describeDownMember(member: MemberView, context: RuleContext): MissingVo
   const { problem } = member;
   const cause = `${name} is down (${describeHealthProblem(member)})`;
   if (problem?.kind === 'NodeCordoned' && context.guard !== null) {
-    const uncordon = ['uncordon that node; waiting does not help', 'kubectl uncordon NODE'] as const;
+    const uncordon = 'uncordon that node (any pod can then start on that node); waiting does not help';
     const suspend = 'override (etcd stops until the node is back): suspend the EtcdGuard';
-    return { cause, next: [uncordon, [suspend, formatSuspendCommand(context.guard)]] };
+    return {
+      cause,
+      next: [
+        [uncordon, 'kubectl uncordon NODE'],
+        [suspend, formatSuspendCommand(context.guard)],
+      ],
+    };
   }
   if (problem?.kind !== 'ContainerEnded') return null;
   const logs = `kubectl logs ${name} -c ${problem.container} -n ${context.situation.target.namespace}`;
   const fallbackAdvice = problem.isStuck
-    ? buildReplaceAdvice("only if the log says that it can't rejoin, replace it", member, context)
+    ? buildReplaceAdvice(
+        "replacing it deletes its data. Only if the log says that it can't rejoin, replace it",
+        member,
+        context,
+      )
     : buildDeleteInsteadAdvice(name, context);
   return { cause, next: [[`see why ${name} has ended`, logs], fallbackAdvice] };
 }
