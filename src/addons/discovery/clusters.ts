@@ -6,6 +6,7 @@ import { getHeadlessSelector, getOperatorServiceName } from './operators.ts';
 import { getInitialHosts, getPeerHosts, isSameHost } from './peers.ts';
 import type { Service } from '../../objects/kinds.ts';
 import type { Pod } from '../../objects/pod.ts';
+import { POD_NAME_LABEL } from '../../pods/labels.ts';
 
 export interface DiscoveredCluster {
   /** Usually the name of the pods' owner; for an operator's pods, the name of their headless Service. */
@@ -151,7 +152,17 @@ type Labels = Readonly<Record<string, string>>;
  * Excludes the pods of Jobs. Backup and upgrade Jobs often have the members' labels, and can start
  * at any time.
  */
-export const NOT_A_JOB = requireAbsent('job-name');
+export const NOT_A_JOB: LabelRequirement = { key: 'job-name', operator: 'DoesNotExist' };
+
+const IN_A_STATEFUL_SET: LabelRequirement = { key: POD_NAME_LABEL, operator: 'Exists' };
+
+/**
+ * Returns the requirement that excludes pods which merely share the members' labels, such as those of Jobs and of
+ * `helm test`. Unless all members come from StatefulSets, only the pods of Jobs can be recognized.
+ */
+export function excludeHelperPods(memberLabels: readonly Labels[]): LabelRequirement {
+  return memberLabels.every((labels) => POD_NAME_LABEL in labels) ? IN_A_STATEFUL_SET : NOT_A_JOB;
+}
 
 /**
  * Builds a selector that matches the members and no other pod, or returns null if there is none.
@@ -163,19 +174,17 @@ export function buildSelector(
 ): LabelSelector | null {
   const common = getCommonLabels(memberLabels);
   const identifying = Object.entries(common).filter(([key]) => IDENTIFYING_LABEL.test(key));
+  const matchExpressions = [excludeHelperPods(memberLabels)];
   const candidates = [Object.fromEntries(identifying), common]
     .filter((labels) => Object.keys(labels).length > 0)
-    .map((matchLabels) => ({ matchLabels, matchExpressions: [NOT_A_JOB] }));
+    .map((matchLabels) => ({ matchLabels, matchExpressions }));
   return (
     candidates.find((selector) => !otherPodLabels.some((labels) => matchesLabels(selector, labels))) ??
-    narrowSelector(candidates.at(-1) ?? { matchExpressions: [NOT_A_JOB] }, memberLabels, otherPodLabels)
+    narrowSelector(candidates.at(-1) ?? { matchExpressions }, memberLabels, otherPodLabels)
   );
 }
 
-/**
- * Narrows the selector with `In` requirements, and with `DoesNotExist` for labels that only other
- * pods have.
- */
+/** Narrows the selector with `In` for the members' label values, and with `NotIn` for those of other pods. */
 function narrowSelector(
   { matchLabels, matchExpressions }: LabelSelector,
   memberLabels: readonly Labels[],
@@ -198,18 +207,20 @@ function narrowSelector(
 }
 
 function listRequirements(memberLabels: readonly Labels[], otherPodLabels: readonly Labels[]) {
-  const getValues = (key: string) => memberLabels.flatMap((labels) => labels[key] ?? []);
-  const sharedKeys = getStableKeys(memberLabels).filter((key) => getValues(key).length === memberLabels.length);
-  const otherPodsOnlyKeys = getStableKeys(otherPodLabels).filter((key) => getValues(key).length === 0);
-  return [...sharedKeys.map((key) => requireIn(key, getValues(key))), ...otherPodsOnlyKeys.map(requireAbsent)];
+  const required = getStableKeys(memberLabels)
+    .filter((key) => memberLabels.every((labels) => key in labels))
+    .map((key): LabelRequirement => ({ key, operator: 'In', values: listValues(key, memberLabels) }));
+  // Exclude values and not keys, because a later version of a chart may give the members the same key.
+  const excluded = getStableKeys(otherPodLabels).map((key): LabelRequirement => {
+    const memberValues = listValues(key, memberLabels);
+    const values = listValues(key, otherPodLabels).filter((value) => !memberValues.includes(value));
+    return { key, operator: 'NotIn', values };
+  });
+  return [...required, ...excluded];
 }
 
-function requireIn(key: string, values: readonly string[]): LabelRequirement {
-  return { key, operator: 'In', values: [...new Set(values)].toSorted() };
-}
-
-function requireAbsent(key: string): LabelRequirement {
-  return { key, operator: 'DoesNotExist' };
+function listValues(key: string, labelSets: readonly Labels[]): readonly string[] {
+  return [...new Set(labelSets.flatMap((labels) => labels[key] ?? []))].toSorted();
 }
 
 /** Matches the label keys that charts and operators use to identify an installation. */

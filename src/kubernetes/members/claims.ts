@@ -12,6 +12,7 @@ import {
   type ApiGetter,
 } from '../api/api.ts';
 import { claimsIn, statefulSetsIn, isStatefulSet } from '../api/resources.ts';
+import { POD_NAME_LABEL } from '../../pods/labels.ts';
 import { formatSelector, type LabelSelector } from '../guards/label-selector.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 
@@ -61,7 +62,9 @@ export class ClaimCache {
   /** `podSelector` selects the cluster's pods. A StatefulSet puts the labels of its selector on its claims, too. */
   constructor(api: ApiReader, namespace: string, podSelector: LabelSelector) {
     this.#api = api;
-    this.#labelSelector = formatSelector(podSelector);
+    // Only the pods get the label with their name.
+    const matchExpressions = podSelector.matchExpressions?.filter(({ key }) => key !== POD_NAME_LABEL);
+    this.#labelSelector = formatSelector({ ...podSelector, matchExpressions });
     this.#claimsResource = claimsIn(namespace);
   }
 

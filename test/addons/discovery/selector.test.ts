@@ -4,6 +4,7 @@ import { buildSelector } from '../../../src/addons/discovery/clusters.ts';
 type Labels = Readonly<Record<string, string>>;
 
 const NO_JOB = { key: 'job-name', operator: 'DoesNotExist' };
+const POD_NAME = 'statefulset.kubernetes.io/pod-name';
 const CHART = { 'app.kubernetes.io/name': 'etcd', 'app.kubernetes.io/instance': 'shop' };
 
 test.each<[string, readonly Labels[], readonly Labels[], unknown]>([
@@ -34,8 +35,20 @@ test.each<[string, readonly Labels[], readonly Labels[], unknown]>([
     [{ app: 'etcd', task: 'defrag' }],
     {
       matchLabels: { app: 'etcd' },
-      matchExpressions: [NO_JOB, { key: 'task', operator: 'DoesNotExist' }],
+      matchExpressions: [NO_JOB, { key: 'task', operator: 'NotIn', values: ['defrag'] }],
     },
+  ],
+  [
+    'excludes every pod outside a StatefulSet, whatever its labels, if all members are in one',
+    [{ app: 'etcd', [POD_NAME]: 'etcd-0' }],
+    [{ app: 'etcd' }, { app: 'etcd', component: 'test' }],
+    { matchLabels: { app: 'etcd' }, matchExpressions: [{ key: POD_NAME, operator: 'Exists' }] },
+  ],
+  [
+    'includes a member outside the StatefulSet',
+    [{ app: 'etcd', [POD_NAME]: 'etcd-0' }, { app: 'etcd' }],
+    [],
+    { matchLabels: { app: 'etcd' }, matchExpressions: [NO_JOB] },
   ],
   [
     'spans two StatefulSets that have no label in common',

@@ -33,7 +33,7 @@ export const UNPROTECTED_MESSAGES = {
     `it has members outside of this ${etcd.kind}. If all of them are pods of this namespace, give it one EtcdGuard that selects them all (docs/protect-your-etcd.md). Members elsewhere are not supported: an EtcdGuard would count them as down.`,
   SeveralClusters: () =>
     "its pods don't form one cluster: they run separate etcd clusters, each with its own data. Check that --initial-cluster lists all members. Before you replace a pod, check which one has your data.",
-  SharedLabels: () => 'other pods of the namespace have the same labels. Give its pods a label of their own.',
+  SharedLabels: (_, others) => `its pods have the same labels as ${others}. Give its pods a label of their own.`,
   NameTaken: ({ name }) =>
     `EtcdGuard ${name} selects other pods. Correct its selector, or write an EtcdGuard with another name.`,
   SystemNamespace: ({ namespace }) => `namespace ${namespace} is never protected. Run it in a namespace of its own.`,

@@ -5,7 +5,7 @@ import { findCondition, toLivePod, getMemberPort } from '../../../kubernetes/mem
 import { getLabels } from '../../../kubernetes/members/member.ts';
 import type { OwnerReference } from '../../../objects/metadata.ts';
 import type { Pod } from '../../../objects/pod.ts';
-import { NOT_A_JOB, buildSelector } from '../clusters.ts';
+import { buildSelector, excludeHelperPods } from '../clusters.ts';
 
 /** A candidate etcd cluster: a StatefulSet, or the headless Service of an operator's pods. */
 export interface FoundEtcd {
@@ -24,8 +24,8 @@ export interface FoundEtcd {
   /** Changes whenever the settings of its pods may have changed. */
   readonly revision: string;
   /**
-   * Returns the namespace's pods that match the selector but don't belong to this etcd. If this etcd is a StatefulSet,
-   * the pod templates of other StatefulSets count as pods too.
+   * Returns the pods that match the selector, and that the etcd's guard must not select. For a Service, those are all
+   * other pods. For a StatefulSet, they are the pods and pod templates of other StatefulSets.
    */
   readonly selectPodsOutsideEtcd: (selector: LabelSelector) => readonly Pod[];
 }
@@ -55,27 +55,45 @@ export function getPodsOrTemplate({ pods, template }: FoundEtcd): readonly Pod[]
   return pods.length > 0 || template === null ? pods : [template];
 }
 
-/** True if the selector matches the etcd's pods and template, and no other pods. */
+/** True if a StatefulSet of this name would give a pod that name. */
+export function isPodNameOf(setName: string, podName: string): boolean {
+  return /^(.*)-\d+$/.exec(podName)?.[1] === setName;
+}
+
+/** True if the selector matches the etcd's pods and template. */
+export function selectsAllMembers(selector: LabelSelector, etcd: FoundEtcd): boolean {
+  return getPodAndTemplateLabels(etcd).every((labels) => matchesLabels(selector, labels));
+}
+
+/** True if the selector matches the etcd's pods and template, and none of `selectPodsOutsideEtcd`. */
 export function selectsExactly(selector: LabelSelector, etcd: FoundEtcd): boolean {
-  const selects = (labels: Readonly<Record<string, string>>) => matchesLabels(selector, labels);
-  return getPodAndTemplateLabels(etcd).every(selects) && etcd.selectPodsOutsideEtcd(selector).length === 0;
+  return selectsAllMembers(selector, etcd) && etcd.selectPodsOutsideEtcd(selector).length === 0;
+}
+
+/** Returns the selector of the StatefulSet or Service, without the helper pods that share its labels. */
+export function buildBaseSelector(etcd: FoundEtcd): LabelSelector {
+  return extendSelector(etcd.selector, { matchExpressions: [excludeHelperPods(getPodAndTemplateLabels(etcd))] });
 }
 
 /**
- * Builds the guard's selector from the selector of the StatefulSet or Service. If the result also matches other pods,
- * tries to narrow it. Returns null if no selector is found that matches exactly the etcd's pods.
+ * Builds the guard's selector: the base selector, narrowed if it also matches other pods. Returns null if no selector
+ * is found that matches exactly the etcd's pods.
  */
 export function buildGuardSelector(etcd: FoundEtcd): LabelSelector | null {
-  const { matchLabels, matchExpressions = [] } = etcd.selector;
-  const overlappingLabels = etcd.selectPodsOutsideEtcd(etcd.selector).map(getLabels);
+  const base = buildBaseSelector(etcd);
+  if (selectsExactly(base, etcd)) return base;
   // Without a template it is unknown which labels the next member will have, so the selector is not narrowed.
-  const narrowing = etcd.template === null ? null : buildSelector(getPodAndTemplateLabels(etcd), overlappingLabels);
-  // Try the selector without narrowing first.
-  const selectors = [null, narrowing].map((addition) => ({
-    matchLabels: { ...matchLabels, ...addition?.matchLabels },
-    matchExpressions: [...matchExpressions, ...(addition?.matchExpressions ?? [NOT_A_JOB])],
-  }));
-  return selectors.find((selector) => selectsExactly(selector, etcd)) ?? null;
+  if (etcd.template === null) return null;
+  const narrowing = buildSelector(getPodAndTemplateLabels(etcd), etcd.selectPodsOutsideEtcd(base).map(getLabels));
+  const narrowed = narrowing && extendSelector(etcd.selector, narrowing);
+  return narrowed !== null && selectsExactly(narrowed, etcd) ? narrowed : null;
+}
+
+function extendSelector(selector: LabelSelector, addition: LabelSelector): LabelSelector {
+  return {
+    matchLabels: { ...selector.matchLabels, ...addition.matchLabels },
+    matchExpressions: [...(selector.matchExpressions ?? []), ...(addition.matchExpressions ?? [])],
+  };
 }
 
 function getPodAndTemplateLabels({ template, pods }: FoundEtcd) {

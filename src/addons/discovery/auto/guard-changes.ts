@@ -3,13 +3,23 @@ import type { KubernetesObject } from '../../../kubernetes/api/api.ts';
 import { configMapsIn } from '../../../kubernetes/api/resources.ts';
 import { hasCredentials } from '../../../kubernetes/guards/auto-made.ts';
 import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
+import type { LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
 import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import { NOT_TESTED, type ConnectionTest } from '../connection-check.ts';
 import { getOperatorServiceName } from '../operators.ts';
 import { discover, type DiscoverySources } from './discover.ts';
 import { isOutdated, type DiscoveredFields } from './guard-object.ts';
-import { areAllPodsReady, selectsExactly, buildGuardSelector, getPodPorts, type FoundEtcd } from './found-etcd.ts';
+import {
+  areAllPodsReady,
+  buildBaseSelector,
+  buildGuardSelector,
+  getPodPorts,
+  isPodNameOf,
+  selectsAllMembers,
+  selectsExactly,
+  type FoundEtcd,
+} from './found-etcd.ts';
 import type { QuorumPolicy } from './quorum-policy.ts';
 
 /** An EtcdGuard that passed validation, both as stored and as parsed. */
@@ -19,8 +29,8 @@ interface ValidGuard {
 }
 
 /**
- * Returns the values that the fields of an auto-made EtcdGuard should have now. Omits the selector and the connection
- * settings if the current ones still work.
+ * Returns the values that the fields of an auto-made EtcdGuard should have now. Omits the connection settings if the
+ * current ones still work.
  */
 export async function discoverChanges(
   etcd: FoundEtcd,
@@ -33,25 +43,35 @@ export async function discoverChanges(
     quorumPolicy.forget(etcd.object.metadata.uid);
     return {};
   }
-  const { selector } = guard.spec;
-  const quorum = quorumPolicy.choose(etcd, guard);
-  // Change the selector only while pods exist. The template lacks the labels that the controller adds, so a selector
-  // built from the template could exclude a label that every pod gets, and so match no pod.
-  if (etcd.pods.length > 0 && !selectsExactly(selector, etcd) && !wouldDropMembers(etcd, guard)) {
-    return { quorum, selector: buildGuardSelector(etcd) ?? selector };
-  }
-  return reportsNoLeader(guard) ? { quorum, ...(await findNewConnection(etcd, stored, sources)) } : { quorum };
+  const changes = { quorum: quorumPolicy.choose(etcd, guard), selector: chooseSelector(etcd, guard) };
+  // If the selector misses members, that may be why the status names no leader.
+  const mayNeedNewConnection = reportsNoLeader(guard) && selectsAllMembers(guard.spec.selector, etcd);
+  return mayNeedNewConnection ? { ...changes, ...(await findNewConnection(etcd, stored, sources)) } : changes;
+}
+
+/** Returns the selector that the guard should have. This also replaces the selectors of earlier versions. */
+function chooseSelector(etcd: FoundEtcd, guard: EtcdGuard): LabelSelector {
+  const current = guard.spec.selector;
+  // A recreated StatefulSet has no pods until it adopts the orphaned ones, which the current selector protects.
+  if (etcd.pods.length === 0 || selectsMembersOutside(etcd, guard)) return current;
+  // An operator may change its Service's selector as members change their roles.
+  if (etcd.kind === 'Service' && selectsExactly(current, etcd)) return current;
+  // If no selector is exact, selecting too many pods is better than leaving a member unprotected.
+  return buildGuardSelector(etcd) ?? (selectsAllMembers(current, etcd) ? current : buildBaseSelector(etcd));
 }
 
 /**
- * True if the guard selects members that the etcd's headless Service no longer selects. The guard then keeps its
- * selector, so that those members stay protected.
+ * True if the guard selects members that the headless Service no longer selects, or that run outside the StatefulSet,
+ * as during a migration. A new selector would end their protection.
  */
-function wouldDropMembers({ kind, object, selectPodsOutsideEtcd }: FoundEtcd, { spec }: EtcdGuard): boolean {
-  return (
-    kind === 'Service' &&
-    selectPodsOutsideEtcd(spec.selector).some((pod) => getOperatorServiceName(pod) === object.metadata.name)
-  );
+function selectsMembersOutside({ kind, object, selectPodsOutsideEtcd }: FoundEtcd, guard: EtcdGuard): boolean {
+  const { name } = object.metadata;
+  if (kind === 'Service') {
+    return selectPodsOutsideEtcd(guard.spec.selector).some((pod) => getOperatorServiceName(pod) === name);
+  }
+  const memberPods = (guard.status.members ?? []).flatMap(({ id, pod }) => (id === undefined ? [] : (pod ?? [])));
+  // Without a pod of this StatefulSet, the status describes another etcd cluster.
+  return memberPods.some((pod) => isPodNameOf(name, pod)) && memberPods.some((pod) => !isPodNameOf(name, pod));
 }
 
 /** Looks for connection settings for a guard whose status names no leader. An empty result keeps the current ones. */

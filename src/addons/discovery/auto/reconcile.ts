@@ -1,4 +1,5 @@
 import { ApiError, isTransient, orApiError } from '../../../kubernetes/api/api.ts';
+import { formatNames } from '../../../text/names.ts';
 import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
@@ -27,10 +28,18 @@ import {
   isSelected,
   listLiveEtcds,
   readNamespaceState,
+  selectsPod,
   type NamespaceState,
   type StoredGuard,
 } from './namespace-state.ts';
-import { areAllPodsReady, buildGuardSelector, getPodsOrTemplate, mayHaveQuorum, type FoundEtcd } from './found-etcd.ts';
+import {
+  areAllPodsReady,
+  buildBaseSelector,
+  buildGuardSelector,
+  getPodsOrTemplate,
+  mayHaveQuorum,
+  type FoundEtcd,
+} from './found-etcd.ts';
 import type { QuorumPolicy } from './quorum-policy.ts';
 import { findStrayPods } from './stray-pods.ts';
 import { getTakeoverState, type Takeover } from './takeover.ts';
@@ -190,13 +199,16 @@ class Reconciliation {
   }
 
   /** Returns why no guard can be created for the etcd now, or null. */
-  #findObstacle(etcd: FoundEtcd): ReconcileResult['reason'] | null {
+  #findObstacle(etcd: FoundEtcd): ReconcileResult | null {
     const { name } = etcd.object.metadata;
     const { autoGuards, userGuards } = this.#state;
-    if (userGuards.some(({ object }) => object.metadata.name === name)) return 'NameTaken';
-    if (etcd.pods.some((pod) => isSelected(pod, autoGuards))) return 'SharedLabels';
+    if (userGuards.some(({ object }) => object.metadata.name === name)) return { reason: 'NameTaken' };
+    const overlapping = autoGuards.find((guard) => etcd.pods.some((pod) => selectsPod(guard, pod)));
+    if (overlapping !== undefined) {
+      return { reason: 'SharedLabels', why: `the pods of EtcdGuard ${overlapping.object.metadata.name}` };
+    }
     const guardCount = autoGuards.length - listLeftoverGuards(this.#state).length + this.#writer.createdCount;
-    return guardCount >= this.#context.limit ? 'TooManyGuards' : null;
+    return guardCount >= this.#context.limit ? { reason: 'TooManyGuards' } : null;
   }
 
   /**
@@ -210,9 +222,9 @@ class Reconciliation {
 
   async #discover(etcd: FoundEtcd): Promise<ChosenConnection | ReconcileResult> {
     const obstacle = this.#findObstacle(etcd);
-    if (obstacle !== null) return { reason: obstacle };
+    if (obstacle !== null) return obstacle;
     const selector = buildGuardSelector(etcd);
-    if (selector === null) return { reason: 'SharedLabels' };
+    if (selector === null) return { reason: 'SharedLabels', why: nameOverlappingPods(etcd) };
     const result = await discover(etcd, { pods: etcd.pods, selector }, this.#sources);
     return 'reason' in result ? result : { ...result, fields: { ...result.fields, selector } };
   }
@@ -264,6 +276,11 @@ class Reconciliation {
     await this.#writer.delete(object);
     this.#context.recordEvent(buildGuardRemovedEvent(toReference(etcd), cause));
   }
+}
+
+/** Names the pods outside the etcd that have its labels. A pod template has the name of its StatefulSet. */
+function nameOverlappingPods(etcd: FoundEtcd): string {
+  return formatNames(etcd.selectPodsOutsideEtcd(buildBaseSelector(etcd)).map(({ metadata }) => metadata?.name ?? ''));
 }
 
 /** Returns the state of an etcd that has a valid auto-made guard. A paused etcd counts as scaled to zero. */

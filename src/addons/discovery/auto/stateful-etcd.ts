@@ -1,11 +1,12 @@
 import type { Stored } from '../../../kubernetes/api/api.ts';
 import { LabelIndex } from '../../../kubernetes/guards/label-index.ts';
 import { labelSelector } from '../../../kubernetes/guards/schema.ts';
-import { mayRunEtcd } from '../../../kubernetes/members/member.ts';
+import { getLabels, mayRunEtcd } from '../../../kubernetes/members/member.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
 import type { Pod } from '../../../objects/pod.ts';
+import { POD_NAME_LABEL } from '../../../pods/labels.ts';
 import { compareNames } from '../../../text/compare-names.ts';
-import { isOwnedBy, type FoundEtcd } from './found-etcd.ts';
+import { isOwnedBy, isPodNameOf, type FoundEtcd } from './found-etcd.ts';
 
 /**
  * Returns the StatefulSets of a namespace that may run etcd, each with its pods. An owner reference can be forged, so a
@@ -16,7 +17,7 @@ export function findStatefulSetEtcds(
   namespacePods: readonly Stored<Pod>[],
 ): readonly FoundEtcd[] {
   const templates = new Map(sets.map((set) => [set, getTemplatePod(set)]));
-  const index = new LabelIndex<Pod>([...namespacePods, ...templates.values()]);
+  const index = new LabelIndex<Pod>([...namespacePods.filter(comesFromStatefulSet), ...templates.values()]);
   const podsBySetName = Map.groupBy(namespacePods, (pod) => pod.metadata.name.replace(/-\d+$/, ''));
   const etcdTemplates = [...templates].filter(([, template]) => mayRunEtcd(template));
   return etcdTemplates.map(([object, template]) => {
@@ -24,7 +25,8 @@ export function findStatefulSetEtcds(
     const pods = (podsBySetName.get(name) ?? [])
       .filter((pod) => isOwnedBy(pod, uid))
       .toSorted((a, b) => compareNames(b.metadata.name, a.metadata.name));
-    const setPods = new Set([template, ...pods]);
+    // The name also identifies an orphaned pod that this StatefulSet is about to adopt.
+    const isOwn = (pod: Pod) => pod === template || isPodNameOf(name, getLabels(pod)[POD_NAME_LABEL] ?? '');
     return {
       kind: 'StatefulSet',
       object,
@@ -34,9 +36,14 @@ export function findStatefulSetEtcds(
       template,
       pods,
       revision: `${uid}/${generation}`,
-      selectPodsOutsideEtcd: (selector) => index.select(selector).filter((pod) => !setPods.has(pod)),
+      selectPodsOutsideEtcd: (selector) => index.select(selector).filter((pod) => !isOwn(pod)),
     };
   });
+}
+
+/** True if a StatefulSet created the pod. A copy of such a pod has the label too, but another name. */
+function comesFromStatefulSet({ metadata }: Stored<Pod>): boolean {
+  return metadata.labels?.[POD_NAME_LABEL] === metadata.name;
 }
 
 export function mayBeEtcd(set: Stored<StatefulSet>): boolean {
@@ -51,7 +58,8 @@ export function stripSetUnlessEtcd(set: Stored<StatefulSet>): Stored<StatefulSet
   return { metadata: { name, namespace, uid, resourceVersion }, spec: { template } };
 }
 
-/** Returns the StatefulSet's template as a pod with the StatefulSet's name. */
+/** Returns the StatefulSet's template as a pod with the StatefulSet's name, and the label that each of its pods gets. */
 function getTemplatePod({ metadata: { name, namespace = '' }, spec }: Stored<StatefulSet>): Pod {
-  return { ...spec?.template, metadata: { ...spec?.template?.metadata, name, namespace } };
+  const labels = { ...spec?.template?.metadata?.labels, [POD_NAME_LABEL]: '' };
+  return { ...spec?.template, metadata: { ...spec?.template?.metadata, name, namespace, labels } };
 }

@@ -3,6 +3,7 @@ import { Informer } from '../../../kubernetes/api/informer.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../../kubernetes/api/resources.ts';
 import { listRecordedClaims } from '../../../kubernetes/guards/deletion-protection.ts';
 import { guardsIn, parseGuardStatus } from '../../../kubernetes/guards/guard-resource.ts';
+import { POD_NAME_LABEL } from '../../../pods/labels.ts';
 import { ServiceWatch } from './service-watch.ts';
 import { mayBeEtcd, stripSetUnlessEtcd } from './stateful-etcd.ts';
 
@@ -63,7 +64,7 @@ export function watchTriggers(
     }),
     // For etcds without a StatefulSet, watch the pods that have an etcd label. Watching all pods is too expensive.
     ...['app=etcd', 'app.kubernetes.io/name=etcd'].map((label) => {
-      const labelSelector = `${label},!statefulset.kubernetes.io/pod-name`;
+      const labelSelector = `${label},!${POD_NAME_LABEL}`;
       return watch(podsIn(null), { labelSelector }, ({ status }) => status?.phase);
     }),
   ];

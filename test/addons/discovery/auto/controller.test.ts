@@ -2,7 +2,8 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { AutoProtectController } from '../../../../src/addons/discovery/auto/controller.ts';
 import type { ConnectionTestResult, ConnectionTest } from '../../../../src/addons/discovery/connection-check.ts';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
-import { guardsIn } from '../../../../src/kubernetes/guards/guard-resource.ts';
+import { guardsIn, parseGuard } from '../../../../src/kubernetes/guards/guard-resource.ts';
+import { matchesLabels } from '../../../../src/kubernetes/guards/label-selector.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import type { Json } from '../../../../src/text/json.ts';
 import type { NewEvent } from '../../../../src/webhook/admission/events.ts';
@@ -24,6 +25,8 @@ const SELF_SIGNED = ['--listen-client-urls=https://0.0.0.0:2379', '--auto-tls'];
 const TERMINATING = { deletionTimestamp: '2026-03-04T05:06:07Z' };
 const HEALTHY = { leader: 'etcd-0', voters: 3, healthyVoters: 3, health: '3/3' };
 const MACHINES = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
+const POD_NAME = 'statefulset.kubernetes.io/pod-name';
+const SELECTOR = { matchLabels: { app: 'etcd' }, matchExpressions: [{ key: POD_NAME, operator: 'Exists' }] };
 const WITHIN = { timeoutMs: 1_000 };
 
 let api: FakeKubernetes;
@@ -78,7 +81,12 @@ function install(options: Partial<typeof USUAL> = {}): void {
   const spec = { containers: [{ name: 'etcd', args, ...more.container }], ...more.podSpec };
   const status = { conditions: [{ type: 'Ready', status: ready }] };
   for (let at = 0; at < replicas; at += 1) {
-    const pod = podObject(`${name}-${at}`, { owner: name, labels, spec, status });
+    const pod = podObject(`${name}-${at}`, {
+      owner: name,
+      labels: { ...labels, [POD_NAME]: `${name}-${at}` },
+      spec,
+      status,
+    });
     api.put({ ...pod, metadata: { ...pod.metadata, namespace } });
   }
   const set = statefulSetObject(name, replicas);
@@ -148,10 +156,7 @@ describe('a new etcd', () => {
       }),
     );
     expect(findGuard()?.['spec']).toEqual({
-      selector: {
-        matchLabels: { app: 'etcd' },
-        matchExpressions: [{ key: 'job-name', operator: 'DoesNotExist' }],
-      },
+      selector: SELECTOR,
       members: {},
       policy: {
         handOff: MACHINES,
@@ -225,7 +230,11 @@ describe('a new etcd', () => {
     ['UnknownConnection', { container: { env: [{ ...password, value: 'written out' }] } }],
     ['UnknownConnection', { args: ['--listen-client-urls=http://127.0.0.1:2379'] }],
     ['NameTaken', {}, guardObject({ spec: { selector: { matchLabels: { app: 'other' } } } })],
-    ['SharedLabels', {}, podObject('forged', { owner: 'etcd', spec: { containers: [] } })],
+    [
+      'SharedLabels',
+      {},
+      podObject('web-0', { labels: { app: 'etcd', [POD_NAME]: 'web-0' }, spec: { containers: [] } }),
+    ],
   ])('gets no EtcdGuard and one Event when it can’t be protected: %s', async (reason, options, beside) => {
     if (beside !== undefined) api.put(beside);
     install(options);
@@ -437,7 +446,8 @@ describe('an auto-made EtcdGuard', () => {
     await advanceSeconds(10);
     expect(findGuard()).toHaveProperty('spec.selector.matchExpressions.1', {
       key: 'role',
-      operator: 'DoesNotExist',
+      operator: 'NotIn',
+      values: ['events'],
     });
     expect(findGuard('events')).not.toBeNull();
   });
@@ -589,10 +599,144 @@ describe('an auto-made EtcdGuard of an earlier version', () => {
   });
 });
 
+/** Puts a pod that has no owner and runs a client, as `helm test` does. */
+function putTestPod(labels: Readonly<Record<string, string>>, phase = 'Succeeded'): void {
+  const spec = { restartPolicy: 'Never', containers: [{ name: 'test', command: ['etcdctl', 'endpoint', 'health'] }] };
+  api.put(podObject('etcd-test', { labels, spec, status: { phase } }));
+}
+
+/** Installs the StatefulSet with these labels on its pods, and only `app=etcd` in its selector. */
+const installWithLabels = (labels: Readonly<Record<string, string>>) =>
+  install({ labels: { app: 'etcd', ...labels }, setSpec: { selector: { matchLabels: { app: 'etcd' } } } });
+
+function listSelectedPods(): readonly string[] {
+  const { selector } = parseGuard(api.at('EtcdGuard', 'etcd'));
+  const names = [...PODS, 'etcd-test', 'events-0'];
+  return names.filter(
+    (name) => selector !== null && matchesLabels(selector, api.find('Pod', name)?.metadata.labels ?? {}),
+  );
+}
+
+/** Gives the guard a selector as if an earlier version had written it, and stops auto-protect. */
+async function writeEarlierSelector(...absentLabels: readonly string[]): Promise<void> {
+  controller.stop();
+  const matchExpressions = ['job-name', ...absentLabels].map((key) => ({ key, operator: 'DoesNotExist' }));
+  const selector = { matchLabels: { app: 'etcd' }, matchExpressions };
+  const key = 'etcd-guard.io/discovered';
+  const written: Json = JSON.parse(findGuard()?.metadata.annotations?.[key] ?? '');
+  await edit({ metadata: { annotations: { [key]: JSON.stringify({ ...written, selector }) } }, spec: { selector } });
+}
+
+describe('the selector of an auto-made EtcdGuard', () => {
+  const TEST_PODS = [
+    ['Succeeded', { app: 'etcd' }],
+    ['Running', { app: 'etcd' }],
+    ['Succeeded', { app: 'etcd', component: 'test' }],
+    ['Running', { app: 'etcd', component: 'test' }],
+  ] as const;
+
+  test.each(TEST_PODS)('is the same beside a %s pod with the labels %j', async (phase, labels) => {
+    putTestPod(labels, phase);
+    install();
+    await advanceSeconds();
+    expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
+    expect(listSelectedPods()).toEqual(PODS);
+  });
+
+  test('is the same beside a copy of a member’s pod', async () => {
+    putTestPod({ app: 'etcd', [POD_NAME]: 'etcd-0', debug: 'true' }, 'Running');
+    install();
+    await advanceSeconds();
+    expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
+  });
+
+  test.each([
+    ['a test pod', () => putTestPod({ app: 'etcd', component: 'test' })],
+    ['another StatefulSet', () => install({ name: 'events', labels: { app: 'etcd', component: 'events' } })],
+  ])('needs no update when the members get a label that only %s had', async (_, putOther) => {
+    putOther();
+    install();
+    await advanceSeconds();
+    controller.stop();
+    installWithLabels({ component: 'server' });
+    expect(listSelectedPods()).toEqual(PODS);
+  });
+
+  test('still selects the members when they get all labels of another StatefulSet', async () => {
+    install({ name: 'events', labels: { app: 'etcd', tier: 'data' } });
+    install();
+    await advanceSeconds();
+    installWithLabels({ tier: 'data' });
+    await advanceSeconds();
+    expect(listSelectedPods()).toEqual(expect.arrayContaining(PODS));
+  });
+
+  test('goes on excluding the pods of another StatefulSet after they are orphaned', async () => {
+    install({ name: 'events', labels: { app: 'etcd', role: 'events' } });
+    install();
+    await advanceSeconds();
+    api.remove('StatefulSet', 'events');
+    await advanceSeconds();
+    expect(listSelectedPods()).toEqual(PODS);
+  });
+
+  test('can’t be built beside a StatefulSet with the same labels, which the Event names', async () => {
+    install({ name: 'web', args: [], container: { name: 'web' }, replicas: 1 });
+    install();
+    await advanceSeconds();
+    expect(events).toMatchObject([{ reason: 'SharedLabels', message: expect.stringContaining('web-0') }]);
+  });
+
+  describe('that an earlier version wrote', () => {
+    beforeEach(async () => {
+      install();
+      await advanceSeconds();
+      await setStatus(HEALTHY);
+    });
+
+    test.each([
+      ['selects a test pod', { app: 'etcd' }, [], {}],
+      ['excludes a label of a test pod', { app: 'etcd', component: 'test' }, ['component'], {}],
+      ['excludes the members', { app: 'etcd', component: 'test' }, ['component'], { component: 'server' }],
+    ])('is repaired with one patch if it %s', async (_, testLabels, absentLabels, memberLabels) => {
+      await writeEarlierSelector(...absentLabels);
+      putTestPod(testLabels);
+      installWithLabels(memberLabels);
+      api.calls.length = 0;
+      start();
+      await advanceSeconds(3_600);
+      expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
+      expect([listSelectedPods(), listWrites()]).toEqual([PODS, ['patch etcdguards']]);
+    });
+
+    test('stays as long as a member runs in a pod outside the StatefulSet', async () => {
+      await writeEarlierSelector();
+      const members = [...PODS, 'migrated'].map((pod, at) => ({ pod, id: `a${at}`, health: 'Healthy' }));
+      api.put(podObject('migrated'));
+      await setStatus({ members });
+      start();
+      await advanceSeconds(60);
+      expect(findGuard()).toHaveProperty('spec.selector.matchExpressions.0.key', 'job-name');
+      await setStatus({ members: members.slice(0, 3) });
+      expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
+    });
+  });
+
+  test('does not keep the connection settings from following, if a user has edited it', async () => {
+    install();
+    await advanceSeconds();
+    await edit({ spec: { selector: { matchExpressions: null } } });
+    putTestPod({ app: 'etcd', component: 'test' });
+    install({ args: SELF_SIGNED });
+    await setStatus({});
+    expect(findGuard()).toHaveProperty('spec.members', { tls: { insecureSkipVerify: true } });
+  });
+});
+
 const labelLastPod = () =>
   api.change('Pod', 'etcd-2', (pod) => ({
     ...pod,
-    metadata: { ...pod.metadata, labels: { app: 'etcd', last: 'true' } },
+    metadata: { ...pod.metadata, labels: { ...pod.metadata.labels, last: 'true' } },
   }));
 
 describe('an auto-made EtcdGuard that is in force', () => {
@@ -701,7 +845,7 @@ describe('an auto-made EtcdGuard that is in force', () => {
     for (const name of ['etcd-0', 'etcd-1', 'etcd-2']) {
       api.change('Pod', name, (pod) => ({
         ...pod,
-        metadata: { ...pod.metadata, labels: { app: 'etcd', role: 'voter' } },
+        metadata: { ...pod.metadata, labels: { ...pod.metadata.labels, role: 'voter' } },
       }));
     }
     await advanceSeconds(60);

@@ -68,8 +68,8 @@ spec:
     matchLabels:
       app: etcd
     matchExpressions:
-      - key: job-name
-        operator: DoesNotExist
+      - key: statefulset.kubernetes.io/pod-name
+        operator: Exists
   minAvailable: 51%
 ---
 `;
@@ -91,8 +91,8 @@ spec:
     matchLabels:
       app: etcd
     matchExpressions:
-      - key: job-name
-        operator: DoesNotExist
+      - key: statefulset.kubernetes.io/pod-name
+        operator: Exists
   policy:
     handOff:
       - Evictions
