@@ -108,7 +108,8 @@ const COMMANDS: Readonly<Record<string, (input: Input) => unknown>> = {
   recovery(input) {
     const unreachable = listPods(input).map(([pod, facts]) => ({ pod, deadClaims: [], uncheckedClaims: [], ...facts }));
     const survivor = { pod: 'kv-0', file: 'saved.db' };
-    const recovery = { isParallel: true, hasQuorum: false, survivor, nextOptions: ['--from', 'kv-0'], unreachable };
+    const defaults = { isParallel: true, quorum: 'none', hasSnapshot: false, isRequested: false };
+    const recovery = { ...defaults, survivor, nextOptions: ['--from', 'kv-0'], unreachable };
     // An empty line would end the case.
     return formatRecovery({ ...recovery, ...input }, TARGET).replaceAll(/\n+/g, '\n');
   },

@@ -71,8 +71,8 @@ function readSnapshot(file: LocalFile): Data {
 export async function runCommand(world: World, task: Task, options: RunOptions = {}) {
   const fake = new FakeRun(world, options);
   const request = {
-    run: String(runs++),
     ...TARGET,
+    run: String(runs++),
     namespace: 'ns',
     container: null,
     timeoutMs: 10_000,

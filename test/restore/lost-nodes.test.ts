@@ -1,10 +1,11 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { StepError } from '../../src/restore/run/ports.ts';
-import { runCommand, type Call } from './fake-ports.ts';
+import { FROM_FILE, runCommand, type Call } from './fake-ports.ts';
 import { OLD, World, type FakePod } from './world.ts';
 
 const LIST = { kind: 'list' } as const;
 const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
+const EMPTY = { ...OLD, writes: [] };
 
 function loseTwo(node?: FakePod['node']): World {
   const world = new World();
@@ -17,8 +18,9 @@ test('the listing shows the survivor, and the steps for both lost nodes, the sav
   expect(exitCode).toBe(0);
   expect(said).toMatch(/^kv-0 +4 .*\nkv-1 .*not read.*\nkv-2 .*not read/m);
   expect(said).toMatch(
-    /newer writes.*Power off node-of-kv-1, node-of-kv-2.*--from kv-0 --save.*delete pvc data-kv-1 data-kv-2.*delete node node-of-kv-1 node-of-kv-2.*--from kv-0$/ms,
+    /newer writes.*Power off node-of-kv-1, node-of-kv-2.*--from kv-0 --save.*delete pvc data-kv-1 data-kv-2.*delete pod kv-1 kv-2.*--from kv-0$/ms,
   );
+  expect(said).not.toMatch(/(delete|taint) node/);
 });
 
 test('a restore prints the same steps, and changes nothing', async () => {
@@ -50,6 +52,56 @@ test('with a quorum, the listing points to the replacement of the member, and pr
   const { said } = await runCommand(world, LIST);
   expect(said).toContain('#replace-a-member-and-its-volume');
   expect(said).not.toContain('delete');
+});
+
+test.each([LIST, FROM_MEMBER])('no deletion is printed for %j if all volumes are on lost nodes', async (task) => {
+  const world = loseTwo();
+  world.loseNode('kv-0');
+  const { said } = await runCommand(world, task);
+  expect(said).toMatch(/the only copy.*Bring node-of-kv-0.*--snapshot FILE/s);
+  expect(said).not.toContain('delete');
+});
+
+describe.each([
+  ['responds', []],
+  ['crashes', ['kv-0']],
+])('if the only member within reach is empty and %s', (_, crashing) => {
+  function loseData(): World {
+    const world = new World({ crashing });
+    world.write(world.getPod('kv-0'), EMPTY);
+    for (const pod of ['kv-1', 'kv-2']) world.loseNode(pod);
+    return world;
+  }
+
+  test.each([LIST, FROM_MEMBER])('no deletion is printed for %j', async (task) => {
+    const { said } = await runCommand(loseData(), task);
+    expect(said).toContain('kv-1, kv-2 may have the only copy');
+    expect(said).not.toContain('delete');
+  });
+
+  test('a restore from a snapshot prints the deletions, and no save that would fail', async () => {
+    const { said } = await runCommand(loseData(), FROM_FILE);
+    expect(said).toMatch(/the only copy.*delete pvc data-kv-1 data-kv-2.*--snapshot last-night.db/s);
+    expect(said).not.toContain('--save');
+  });
+});
+
+test('a quorum of empty members is not taken for the cluster whose data is on a lost node', async () => {
+  const world = new World({ isIdle: true });
+  for (const pod of ['kv-0', 'kv-1']) world.write(world.getPod(pod), EMPTY);
+  world.loseNode('kv-2');
+  const { said } = await runCommand(world, LIST);
+  expect(said).toMatch(/a quorum, but no data.*kv-2 may have the only copy/s);
+  expect(said).not.toMatch(/needs no restore|replace|delete/);
+});
+
+test('a restore of a working etcd with a Pending pod says what it needs, and prints no deletion', async () => {
+  const world = new World();
+  world.loseNode('kv-2', 'unschedulable');
+  const { exitCode, said } = await runCommand(world, FROM_FILE, { force: true });
+  expect([exitCode, world.stops]).toEqual([1, 0]);
+  expect(said).toMatch(/Get kv-2 running.*--snapshot last-night.db --force$/ms);
+  expect(said).not.toMatch(/needs no restore|delete/);
 });
 
 test('the listing goes on if a node turns out to be lost while its pod is opened', async () => {

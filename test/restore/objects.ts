@@ -56,6 +56,7 @@ export function buildMember(container: Partial<Container> = {}, metadata: object
 
 export const TARGET: Target = {
   name: 'kv',
+  run: '1',
   kubectl: 'kubectl -n ns',
   formatCommand: (...options) => ['etcd-guard restore kv -n ns', ...options].join(' '),
 };

@@ -10,17 +10,27 @@ export interface Target {
   /** Returns the command line of this run, with these options in place of its source. */
   readonly formatCommand: (...options: readonly string[]) => string;
   readonly name: string;
+  /** The ID of this run. A restore has the ID of the run that began it. In a file's name, it prevents overwriting. */
+  readonly run: string;
 }
 
 export interface Recovery {
   readonly unreachable: readonly Unreachable[];
   readonly isParallel: boolean;
-  readonly hasQuorum: boolean;
+  /** A quorum without data may have been bootstrapped by new, empty members. */
+  readonly quorum: 'with-data' | 'empty' | 'none';
   /** The member whose data is saved first. Null if none that can be reached has any. */
   readonly survivor: { readonly pod: string; readonly file: string } | null;
+  /** True if the user has a file to restore from. */
+  readonly hasSnapshot: boolean;
+  /** False for the listing. */
+  readonly isRequested: boolean;
   /** The options of the command that follows the steps. */
   readonly nextOptions: readonly string[];
 }
+
+const OUT_OF_SERVICE_TAINT = 'node.kubernetes.io/out-of-service=nodeshutdown:NoExecute';
+const REPLACE_MEMBER = 'docs/repair.md#replace-a-member-and-its-volume';
 
 export function formatCause(cause: Cause): string {
   switch (cause.kind) {
@@ -36,29 +46,81 @@ export function formatCause(cause: Cause): string {
 }
 
 export function formatRecovery(recovery: Recovery, target: Target): string {
-  const { unreachable, hasQuorum, nextOptions } = recovery;
-  const causes = unreachable.flatMap((member) => describeMember(member, target));
-  if (hasQuorum) {
+  const causes = recovery.unreachable.flatMap((member) => describeMember(member, target));
+  return [...causes, ...describeWayOut(recovery, target)].join('\n');
+}
+
+/** Deletions are printed only if etcd is down, and there is data to restore it from. */
+function describeWayOut(recovery: Recovery, target: Target): string[] {
+  const { quorum, survivor, hasSnapshot } = recovery;
+  if (quorum === 'with-data') return describeWithQuorum(recovery, target);
+  const warning =
+    quorum === 'empty'
+      ? ['', 'The members that respond have a quorum, but no data. They may have bootstrapped a new, empty cluster.']
+      : [];
+  const hasSource = survivor !== null || hasSnapshot;
+  return [...warning, ...(hasSource ? describeRestore(recovery, target) : describeWithoutSource(recovery, target))];
+}
+
+/** An empty volume under a member's old ID would harm a working cluster, so the member has to be replaced. */
+function describeWithQuorum({ unreachable, isRequested, nextOptions }: Recovery, target: Target): string[] {
+  if (!isRequested) {
     return [
-      ...causes,
-      'etcd has a quorum, so it needs no restore. If a member does not come back, replace it:',
-      '  docs/repair.md#replace-a-member-and-its-volume',
-    ].join('\n');
+      'etcd has a quorum. If the table shows the data that you expect, it needs no restore.',
+      `If a member does not come back, replace it:\n  ${REPLACE_MEMBER}`,
+    ];
   }
-  const keepsVolumes = unreachable.every(({ deadClaims }) => deadClaims.length === 0);
-  const steps = [
-    ...describePowerOff(unreachable),
-    ...describeCommands(recovery, target),
-    ...describeSpareNodes(unreachable),
-    `When all pods have been scheduled, ${keepsVolumes ? 'etcd may recover by itself. If it does not, ' : ''}run:\n     ${target.formatCommand(...nextOptions)}`,
-  ];
   return [
-    ...causes,
-    ...describeRisk(unreachable),
+    '',
+    'etcd has a quorum, but this command needs a running pod for every member. The remaining steps:',
+    ...numberSteps([
+      `Get ${listPods(unreachable)} running. If a member has lost its node or its volume, replace it:\n     ${REPLACE_MEMBER}`,
+      `Run this command again:\n     ${target.formatCommand(...nextOptions)}`,
+    ]),
+  ];
+}
+
+function describeRestore(recovery: Recovery, target: Target): string[] {
+  const { unreachable, nextOptions } = recovery;
+  const keepsVolumes = unreachable.every(({ deadClaims }) => deadClaims.length === 0);
+  return [
+    ...describeRisk(recovery),
     '',
     'A restore needs a running pod for every member. The remaining steps:',
-    ...steps.map((step, index) => `${index + 1}. ${step}`),
-  ].join('\n');
+    ...numberSteps([
+      ...describePowerOff(unreachable),
+      ...describeCommands(recovery, unreachable, target),
+      ...describeTaint(unreachable, target),
+      ...describeSpareNodes(unreachable),
+      `When all pods have been scheduled, ${keepsVolumes ? 'etcd may recover by itself. If it does not, ' : ''}run:\n     ${target.formatCommand(...nextOptions)}`,
+    ]),
+  ];
+}
+
+function describeWithoutSource(recovery: Recovery, target: Target): string[] {
+  const { unreachable } = recovery;
+  const nodes = listLostNodes(unreachable).map(({ name }) => name);
+  return [
+    '',
+    `Warning: no volume that can be read has intact data, so ${listPods(unreachable)} may have the only copy. Keep all PVCs.`,
+    'The remaining steps:',
+    ...numberSteps([
+      ...(nodes.length === 0 ? [] : [`Bring ${nodes.join(', ')} back if you can.`]),
+      ...describeCommands(recovery, [], target),
+      ...describeTaint(unreachable, target),
+      `When the pods run, see what their volumes hold:\n     ${target.formatCommand()}`,
+    ]),
+    '',
+    `If that data is lost permanently, restore from a snapshot. This command prints the steps:\n     ${target.formatCommand('--snapshot', 'FILE')}`,
+  ];
+}
+
+function numberSteps(steps: readonly string[]): string[] {
+  return steps.map((step, index) => `${index + 1}. ${step}`);
+}
+
+function listPods(members: readonly Unreachable[]): string {
+  return members.map(({ pod }) => pod).join(', ');
 }
 
 function describeMember({ pod, cause, deadClaims, uncheckedClaims }: Unreachable, { kubectl, name }: Target): string[] {
@@ -78,12 +140,13 @@ function describeMember({ pod, cause, deadClaims, uncheckedClaims }: Unreachable
   ];
 }
 
-function describeRisk(unreachable: readonly Unreachable[]): string[] {
-  const pods = unreachable.filter(({ deadClaims }) => deadClaims.some(({ volume }) => volume !== null));
-  if (pods.length === 0) return [];
+function describeRisk({ unreachable, survivor }: Recovery): string[] {
+  const members = unreachable.filter(({ deadClaims }) => deadClaims.some(({ volume }) => volume !== null));
+  if (members.length === 0) return [];
+  const writes = survivor === null ? 'the only copy of all writes since the snapshot' : 'newer writes';
   return [
     '',
-    `Warning: the volumes of ${pods.map(({ pod }) => pod).join(', ')} were not read, and may hold newer writes. A restore loses those writes.`,
+    `Warning: the volumes of ${listPods(members)} were not read, and may hold ${writes}. A restore loses those writes.`,
     'If you can bring a lost node back, do that instead.',
   ];
 }
@@ -100,38 +163,39 @@ function describePowerOff(unreachable: readonly Unreachable[]): string[] {
   const names = listLostNodes(unreachable).map(({ name }) => name);
   if (names.length === 0) return [];
   return [
-    `Power off ${names.join(', ')} before you delete anything. Members on nodes that are only disconnected can still accept writes.`,
+    `Power off ${names.join(', ')} before you delete anything. That also stops all other workloads there.\n   Members on nodes that are only disconnected can still accept writes.`,
   ];
 }
 
-function describeCommands({ unreachable, isParallel, survivor }: Recovery, target: Target): string[] {
-  const changes = [...(isParallel ? [] : listOrderCommands(target)), ...listDeletions(unreachable, target)];
+/** `moved` are the members whose pods and dead PVCs are deleted. */
+function describeCommands({ isParallel, survivor }: Recovery, moved: readonly Unreachable[], target: Target): string[] {
+  const changes = [...(isParallel ? [] : listOrderCommands(target)), ...listDeletions(moved, target)];
   if (changes.length === 0) return [];
   const save = survivor === null ? [] : [target.formatCommand('--from', survivor.pod, '--save', survivor.file)];
   const effects = [
     ...(survivor === null ? [] : [`save the data of ${survivor.pod}, because new, empty members could outvote it`]),
-    ...(isParallel ? [] : ['make the StatefulSet create all its pods at once, keeping pods and PVCs']),
-    ...(listLostNodes(unreachable).length > 0 ? ['free the pods from the lost nodes'] : []),
-    ...(unreachable.some(({ deadClaims }) => deadClaims.length > 0)
+    ...(isParallel ? [] : ['recreate the StatefulSet so that it creates all its pods at once, keeping pods and PVCs']),
+    ...(listLostNodes(moved).length > 0 ? ["delete etcd's pods on the lost nodes, so that they start elsewhere"] : []),
+    ...(moved.some(({ deadClaims }) => deadClaims.length > 0)
       ? ['replace the PVCs named above with empty ones. Their PersistentVolumes are retained']
       : []),
   ];
   const commands = [...save, ...changes].map((command) => `     ${command}`).join(' &&\n');
   return [
-    `Run these commands. If one fails, repeat only that one and those after it. They:\n${effects.map((effect) => `   - ${effect}\n`).join('')}\n${commands}\n`,
+    `Run these commands. If one fails, repeat it until it succeeds, and then run those after it. They:\n${effects.map((effect) => `   - ${effect}\n`).join('')}\n${commands}\n`,
   ];
 }
 
 /** A new, empty member is not Ready before the restore, and would hold up the pods after it. */
-function listOrderCommands({ kubectl, name }: Target): string[] {
+function listOrderCommands({ kubectl, name, run }: Target): string[] {
+  const file = `${name}-${run}.json`;
   return [
-    `${kubectl} get statefulset ${name} -o json | sed 's/"OrderedReady"/"Parallel"/' >${name}.json`,
-    `${kubectl} replace --force --cascade=orphan -f ${name}.json`,
+    `${kubectl} get statefulset ${name} -o json | sed 's/"OrderedReady"/"Parallel"/' >${file}`,
+    `${kubectl} replace --force --cascade=orphan -f ${file}`,
   ];
 }
 
 function listDeletions(unreachable: readonly Unreachable[], { kubectl }: Target): string[] {
-  const nodes = listLostNodes(unreachable).flatMap(({ name, isRegistered }) => (isRegistered ? name : []));
   const claims: readonly DeadClaim[] = unreachable.flatMap(({ deadClaims }) => deadClaims);
   const pods = unreachable.flatMap(({ pod, cause, deadClaims }) =>
     cause.kind === 'node-lost' || (cause.kind === 'unschedulable' && deadClaims.length > 0) ? pod : [],
@@ -153,8 +217,24 @@ function listDeletions(unreachable: readonly Unreachable[], { kubectl }: Target)
       breakGlass,
     ),
     ...format('delete pvc', claimNames, '--ignore-not-found --wait=false'),
-    ...format('delete node', nodes, '--ignore-not-found'),
     ...format('delete pod', pods, '--force --ignore-not-found --wait=false'),
+  ];
+}
+
+/** A volume that follows its pod may stay attached to the lost node. The taint affects every workload there. */
+function describeTaint(unreachable: readonly Unreachable[], { kubectl }: Target): string[] {
+  const members = unreachable.filter(
+    ({ cause, deadClaims }) => cause.kind === 'node-lost' && cause.node.isRegistered && deadClaims.length === 0,
+  );
+  if (members.length === 0) return [];
+  const nodes = listLostNodes(members).map(({ name }) => quoteForShell(name));
+  return [
+    `Only if a volume that is attached to a lost node keeps ${listPods(members)} from starting elsewhere, declare the node out of service.
+   Warning: Kubernetes then deletes the pods of ALL workloads on that node, and detaches their volumes.
+   The node must be powered off, or their data can be corrupted. Remove the taint before you use the node again.
+
+     ${kubectl} taint node ${nodes.join(' ')} ${OUT_OF_SERVICE_TAINT}
+`,
   ];
 }
 

@@ -97,7 +97,7 @@ A restore would split it into two clusters that both accept writes. Stop those m
 ${refusal.volumes.map(formatShortage).join('\n')}
 Enlarge these PVCs, or delete what earlier restores have left on them: docs/repair.md#delete-the-old-data`;
     case 'volume-full':
-      return formatFullVolume(refusal, kubectl);
+      return formatFullVolume(refusal, target);
     case 'over-quota':
       return `the source has ${formatBytes(refusal.sourceBytes)}, but the --quota-backend-bytes of ${refusal.pod} is ${formatBytes(refusal.quotaBytes)}. The restored etcd would raise NOSPACE and take no writes.
 Raise --quota-backend-bytes (ETCD_QUOTA_BACKEND_BYTES) in the StatefulSet, replace the pods, and run this command again`;
@@ -111,7 +111,7 @@ Check --user, which needs the role root, and the first line of --password-file. 
 Take the hook out of the template (Bitnami's chart: removeMemberOnContainerTermination=false), and wait for the rollout`;
     case 'restores-itself':
       return `${refusal.pod} has ETCD_DISASTER_RECOVERY on, so it replaces its data when it starts without a quorum.
-Save a member's data with --from POD --save FILE. Then turn that off, and replace the pods:
+Save a member's data with --from POD --save FILE. Then turn that off, which can restart all members, and replace the pods:
   ${kubectl} set env statefulset/${name} ETCD_DISASTER_RECOVERY=no`;
     case 'hidden-setting':
       return `${refusal.pod} does not show etcd's --${refusal.flag}. Add it at the end of the command: -- --${refusal.flag}=VALUE`;
@@ -157,14 +157,14 @@ function formatShortage({ pod, freeBytes, neededBytes }: Shortage): string {
 /** A copy of the pod gets its volumes, but not its labels or probes, and needs no space on them. */
 function formatFullVolume(
   { pod, container, mountPaths, busyboxImage, isNonRoot }: FullVolume,
-  kubectl: string,
+  { kubectl, run }: Target,
 ): string {
   const copy = `files-of-${pod}`;
   return `the volume of ${pod} is full, and this command needs 3 MiB on it for its tools. Enlarge the PVC, and run this command again.
 If you can't, these commands download the member's files through a second pod:
   ${kubectl} debug ${pod} --copy-to=${copy} --same-node --keep-init-containers=false --profile=${isNonRoot ? 'restricted' : 'baseline'} --container=${container} --image=${quoteForShell(busyboxImage)} -- /bin/busybox sleep 3600 &&
   ${kubectl} wait --for=condition=Ready pod/${copy} &&
-  ${kubectl} exec ${copy} -c ${container} -- /bin/busybox tar -c ${mountPaths.map(quoteForShell).join(' ')} >${pod}.tar &&
+  ${kubectl} exec ${copy} -c ${container} -- /bin/busybox tar -c ${mountPaths.map(quoteForShell).join(' ')} >${pod}-${run}.tar &&
   ${kubectl} delete pod ${copy} --now
 --snapshot restores the file member/snap/db from that archive, without the latest writes, which are in the WAL`;
 }

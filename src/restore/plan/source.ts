@@ -53,6 +53,11 @@ export function hasData({ revision = 0 }: Contents): boolean {
   return revision > 1;
 }
 
+/** True if the member has a leader, and is not known to be empty. */
+export function mayServeData(volume: Contents): boolean {
+  return volume.hasLeader === true && (hasData(volume) || volume.problem !== undefined);
+}
+
 export function isCorrupt({ memberId }: Contents, volumes: readonly Contents[]): boolean {
   return volumes.some(({ corruptIds = [] }) => corruptIds.some((id) => id === '0' || id === memberId));
 }
@@ -80,9 +85,7 @@ export function listDoubts(
   if (!volumes.includes(source) && corruptIds.length > 0) doubts.push({ kind: 'corrupt-snapshot', name });
   for (const volume of new Set([...volumes, source]))
     doubts.push(...doubtUnread(source, volume), ...doubtNewer(source, volume));
-  const names = volumes
-    .filter((volume) => volume.hasLeader && (hasData(volume) || volume.problem !== undefined))
-    .map((volume) => volume.name);
+  const names = volumes.filter(mayServeData).map((volume) => volume.name);
   if (names.length > 0) doubts.push({ kind: 'has-leader', names });
   return [...doubts, ...claimsWithoutPod.map((claim) => ({ kind: 'no-pod' as const, name: claim }))];
 }

@@ -3,7 +3,7 @@ import { ExpectedError } from '../../text/error.ts';
 import { findRestoreToUndo } from '../plan/next-step.ts';
 import { formatRecovery, type Recovery } from '../plan/recovery-steps.ts';
 import { refuse } from '../plan/refusals.ts';
-import { formatDoubts, listDoubts, recommendSource, type Contents } from '../plan/source.ts';
+import { formatDoubts, hasData, listDoubts, mayServeData, recommendSource, type Contents } from '../plan/source.ts';
 import { askMember } from './ask.ts';
 import type { Session } from './session.ts';
 import { surveyVolumes, type Survey } from './survey.ts';
@@ -40,32 +40,51 @@ function recommend({ ports }: Session, { volumes, claimsWithoutPod }: Survey): v
 }
 
 /** A volume that we have failed to read may have data, too. */
+function isUnread({ problem }: Contents): boolean {
+  return problem?.kind === 'untried' || problem?.kind === 'tool-failed';
+}
+
 function findSurvivor(volumes: readonly Contents[]): string | null {
-  const unread = volumes.find(({ problem }) => problem?.kind === 'untried' || problem?.kind === 'tool-failed');
-  return (recommendSource(volumes) ?? unread)?.name ?? null;
+  return (recommendSource(volumes) ?? volumes.find(isUnread))?.name ?? null;
 }
 
 /** Opens the volumes of all members, or refuses with the steps that give each a running pod. */
 export async function openAllVolumes(session: Session): Promise<void> {
   await session.openVolumes();
-  const { unreachable, volumes, request } = session;
-  if (unreachable.length === 0) return;
+  if (session.unreachable.length === 0) return;
+  const recovery = await (session.lock.record === null ? planNewRun(session) : planUnfinishedRun(session));
+  refuse({ kind: 'unreachable', ...recovery });
+}
+
+/** If the steps replace the volume of the source, or that has no data, they end with another source. */
+async function planNewRun(session: Session): Promise<Recovery> {
+  const { unreachable, request, sourcePod } = session;
   const replaced = unreachable.filter(({ deadClaims }) => deadClaims.length > 0).map(({ pod }) => pod);
-  const isFinished = session.lock.record === null;
-  if (request.task.kind === 'undo' && isFinished) await checkOriginalsInReach(session, replaced);
-  const asked = await Promise.all(
-    volumes.map(async (volume): Promise<Contents> => {
+  if (request.task.kind === 'undo') await checkOriginalsInReach(session, replaced);
+  const { volumes } = await surveyVolumes(session);
+  const source = volumes.find(({ name }) => name === sourcePod);
+  if (source !== undefined && (hasData(source) || isUnread(source)))
+    return planRecovery(session, volumes, source.name, listOwnOptions(session));
+  const survivor = findSurvivor(volumes);
+  const isSourceLost = source !== undefined || replaced.some((name) => name === sourcePod);
+  return planRecovery(session, volumes, survivor, isSourceLost ? listSourceOptions(survivor) : listOwnOptions(session));
+}
+
+/** An unfinished restore has to be finished, even if most members already run on its data. */
+async function planUnfinishedRun(session: Session): Promise<Recovery> {
+  const volumes = await askMembers(session);
+  const survivor = volumes.find(({ name }) => name === session.sourcePod)?.name ?? findSurvivor(volumes);
+  return { ...planRecovery(session, volumes, survivor, listOwnOptions(session)), quorum: 'none' };
+}
+
+/** Reads no files, since a restore may have moved them. */
+function askMembers(session: Session): Promise<Contents[]> {
+  return Promise.all(
+    session.volumes.map(async (volume): Promise<Contents> => {
       const { answer, hasLeader } = await askMember(session, volume);
       return { ...(answer ?? { problem: { kind: 'untried' } }), name: volume.pod, hasLeader };
     }),
   );
-  const pod = session.sourcePod;
-  const survivor = volumes.find((volume) => volume.pod === pod)?.pod ?? findSurvivor(asked);
-  const isSourceLost = isFinished && replaced.some((name) => name === pod);
-  const next = isSourceLost ? listSourceOptions(survivor) : listOwnOptions(session, pod);
-  const recovery = planRecovery(session, asked, survivor, next);
-  // An unfinished restore has to be finished, even if most members already run on its data.
-  refuse({ kind: 'unreachable', ...recovery, hasQuorum: recovery.hasQuorum && isFinished });
 }
 
 /** A finished restore is undone on all volumes or on none, so a new volume would not help. */
@@ -79,9 +98,15 @@ function listSourceOptions(survivor: string | null): readonly string[] {
   return survivor === null ? ['--snapshot', 'FILE'] : ['--from', survivor];
 }
 
-function listOwnOptions({ request: { snapshot } }: Session, pod: string | null): readonly string[] {
-  if (pod !== null) return ['--from', pod];
-  return snapshot === null ? ['--undo'] : ['--snapshot', snapshot.path];
+function listOwnOptions({ request: { snapshot, force }, sourcePod }: Session): readonly string[] {
+  const forced = force ? ['--force'] : [];
+  if (sourcePod !== null) return ['--from', sourcePod, ...forced];
+  return [...(snapshot === null ? ['--undo'] : ['--snapshot', snapshot.path]), ...forced];
+}
+
+function findQuorum(volumes: readonly Contents[]): Recovery['quorum'] {
+  if (volumes.some(mayServeData)) return 'with-data';
+  return volumes.some(({ hasLeader }) => hasLeader) ? 'empty' : 'none';
 }
 
 function planRecovery(
@@ -90,12 +115,15 @@ function planRecovery(
   survivor: string | null,
   nextOptions: readonly string[],
 ): Recovery {
-  const { unreachable, etcd, request } = session;
+  const { unreachable, etcd, request, lock } = session;
   return {
     unreachable,
     isParallel: etcd.isParallel,
-    hasQuorum: volumes.some(({ hasLeader }) => hasLeader),
+    quorum: findQuorum(volumes),
     survivor: survivor === null ? null : { pod: survivor, file: session.getFileName(survivor, request.run, 'db') },
+    // An unfinished restore has saved its source.
+    hasSnapshot: request.snapshot !== null || (request.task.kind === 'restore' && lock.record?.taken !== undefined),
+    isRequested: request.task.kind !== 'list',
     nextOptions,
   };
 }

@@ -13,8 +13,6 @@ import { readReach, type Reach } from './reach.ts';
 
 /** What the user has asked for. */
 export interface Request extends Target {
-  /** The ID of this run. A restore has the ID of the run that began it. */
-  readonly run: string;
   readonly namespace: string;
   readonly task: Task;
   readonly snapshot: SourceFile | null;

@@ -16,7 +16,7 @@ export interface Survey {
 
 /** Asks the members that answer, and reads a copy of the files of the others. */
 export async function surveyVolumes(session: Session): Promise<Survey> {
-  const { ports, etcd, request } = session;
+  const { ports, etcd } = session;
   const [replies, claims, seen] = await Promise.all([
     Promise.all(session.volumes.map(async (volume) => ({ volume, reply: await askMember(session, volume) }))),
     ports.kubernetes.listClaims(),
@@ -24,9 +24,10 @@ export async function surveyVolumes(session: Session): Promise<Survey> {
     ports.kubernetes.readSeenIndexes().catch(() => null),
   ]);
   for (const { volume, reply } of replies) checkLogin(session, volume.pod, reply);
-  // If no member serves anybody, the stop costs nothing, and afterwards the files can be read where they are.
-  const postponed =
-    request.task.kind === 'restore' && !replies.some(({ reply }) => reply.mayServe) ? await session.listRunning() : [];
+  const postponed = await listPostponed(
+    session,
+    replies.map(({ reply }) => reply),
+  );
   const read = new Map<string, Contents>();
   for (const { volume, reply } of session.sortSourceLast(replies, ({ volume: { pod } }) => pod)) {
     const claim = claims.find(({ metadata }) => metadata?.name === `${etcd.volumes[0]}-${volume.pod}`);
@@ -36,6 +37,12 @@ export async function surveyVolumes(session: Session): Promise<Survey> {
   const volumes = session.volumes.flatMap(({ pod }) => read.get(pod) ?? []);
   ports.say(formatVolumes(volumes, session.unreachable));
   return { volumes, claimsWithoutPod: listClaimsWithoutPod(etcd, claims) };
+}
+
+/** If no member serves anybody, the stop costs nothing, and afterwards the files can be read where they are. */
+async function listPostponed(session: Session, replies: readonly MemberReply[]): Promise<readonly string[]> {
+  const willStop = session.request.task.kind === 'restore' && session.unreachable.length === 0;
+  return willStop && !replies.some(({ mayServe }) => mayServe) ? session.listRunning() : [];
 }
 
 const UNTRIED = { problem: { kind: 'untried' } } as const;

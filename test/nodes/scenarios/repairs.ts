@@ -1,4 +1,4 @@
-import type { V1PersistentVolumeClaimList, V1PersistentVolumeList } from '@kubernetes/client-node';
+import type { V1NodeList, V1PersistentVolumeClaimList, V1PersistentVolumeList } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { MEMBERS } from '../etcd.ts';
 import { getNode } from '../pods.ts';
@@ -16,6 +16,21 @@ async function loseNodes({ nodes, etcd }: Stage, members: readonly string[], los
   await Promise.all(lost.map((node) => nodes[loss](node)));
   await Promise.all(lost.map((node) => nodes.awaitLost(node)));
   return lost;
+}
+
+/** A Node that was deleted and has registered again has another UID. */
+async function listNodeUids({ cluster }: Stage): Promise<unknown[]> {
+  const { items } = await cluster.request<V1NodeList>('GET', '/api/v1/nodes');
+  return items.map(({ metadata }) => metadata?.uid);
+}
+
+/** Nodes are shared with other workloads, so no repair may delete one. */
+function keepingNodes(repair: Scenario['run']): Scenario['run'] {
+  return async (stage) => {
+    const before = await listNodeUids(stage);
+    await repair(stage);
+    assert.deepEqual(await listNodeUids(stage), before, 'a Node was deleted');
+  };
 }
 
 /**
@@ -69,7 +84,7 @@ async function listRetainedVolumes({ cluster, etcd }: Stage): Promise<string[]> 
 }
 
 async function replaceLostMember(stage: Stage): Promise<void> {
-  const { nodes, etcd } = stage;
+  const { nodes, guard, etcd } = stage;
   const terminal = new Terminal(etcd.namespace);
   const [node = ''] = await loseNodes(stage, ['etcd-1'], 'kill');
   await nodes.scheduleOnlyOn(nodes.all);
@@ -77,13 +92,19 @@ async function replaceLostMember(stage: Stage): Promise<void> {
   assert.match(listing, /#replace-a-member-and-its-volume/);
   assert.deepEqual(findPrintedBlocks(listing), [], 'the listing prints commands although etcd has a quorum');
 
-  const words = { NODE: node, POD: 'etcd-1', PVC: 'data-etcd-1', VIA: 'etcd-0' };
+  const words = { POD: 'etcd-1', PVC: 'data-etcd-1', VIA: 'etcd-0' };
   await terminal.follow('node', words);
   const [, id = '', url = ''] =
     /\| *(\w+) *\| started \| etcd-1 \| (\S+)/.exec(await terminal.follow('list', words)) ?? [];
   await terminal.follow('remove', { ...words, ID: id });
   await terminal.follow('add', { ...words, URL: url });
   await kubectl('rollout', 'status', 'statefulset/etcd', '-n', etcd.namespace);
+
+  // The taint comes last, to show that local volumes don't need it.
+  await terminal.follow('taint', { NODE: node });
+  await waitUntil(`no replica is left on ${node}`, () =>
+    [...guard.pods.values()].every((pod) => getNode(pod) !== node),
+  );
 }
 
 /** The lost nodes come back after the restore, with their old data. Those that were cut off were never powered off. */
@@ -103,7 +124,8 @@ async function restoreOnSpareNodes(stage: Stage, loss: Loss): Promise<void> {
     MEMBERS.map((member) => etcd.pods.get(member)?.status?.containerStatuses?.[0]?.containerID);
   const containers = listRestarts();
   await Promise.all(lost.map((node) => (loss === 'kill' ? nodes.start(node) : nodes.join(node))));
-  // A kubelet that was only cut off does not register again, so the old members get a number of election timeouts.
+  await Promise.all(lost.map((node) => nodes.awaitReady(node)));
+  // The old members get a number of election timeouts.
   for (let writes = 0; writes < 30; writes++) await writer.awaitWrite();
   assert.deepEqual(await describeCluster(stage, revision), before, 'the old nodes have changed the restored cluster');
   assert.deepEqual(listRestarts(), containers, 'a member has restarted');
@@ -138,9 +160,9 @@ async function restoreToOneMember(stage: Stage, survivor: string): Promise<void>
 }
 
 export const REPAIRS: readonly Scenario[] = [
-  { name: 'repair-one-lost', spareNodes: 1, run: replaceLostMember },
-  { name: 'repair-two-lost', spareNodes: 2, run: (stage) => restoreOnSpareNodes(stage, 'kill') },
-  { name: 'repair-two-cut-off', spareNodes: 2, run: (stage) => restoreOnSpareNodes(stage, 'cut') },
-  { name: 'repair-no-spare', run: (stage) => restoreToOneMember(stage, 'etcd-0') },
-  { name: 'repair-no-spare-last-pod', run: (stage) => restoreToOneMember(stage, 'etcd-2') },
+  { name: 'repair-one-lost', spareNodes: 1, run: keepingNodes(replaceLostMember) },
+  { name: 'repair-two-lost', spareNodes: 2, run: keepingNodes((stage) => restoreOnSpareNodes(stage, 'kill')) },
+  { name: 'repair-two-cut-off', spareNodes: 2, run: keepingNodes((stage) => restoreOnSpareNodes(stage, 'cut')) },
+  { name: 'repair-no-spare', run: keepingNodes((stage) => restoreToOneMember(stage, 'etcd-0')) },
+  { name: 'repair-no-spare-last-pod', run: keepingNodes((stage) => restoreToOneMember(stage, 'etcd-2')) },
 ];
