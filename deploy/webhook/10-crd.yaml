@@ -59,6 +59,10 @@ spec:
           priority: 1
           description: Whether the PVCs are kept even if etcd is stopped or deleted.
           jsonPath: .spec.policy.deletionProtection
+        - name: Mode
+          type: string
+          description: Enforce, or Audit if etcd-guard denies nothing and only reports.
+          jsonPath: .status.mode
       schema:
         openAPIV3Schema:
           type: object
@@ -738,6 +742,12 @@ spec:
                   description: >-
                     When etcd-guard first saw a quorum of this cluster. The field is never cleared. With
                     policy.unknown AllowUntilSeen, the EtcdGuard is enforcing from this time on.
+                mode:
+                  type: string
+                  description: >-
+                    The mode of the whole installation. Enforce: etcd-guard denies unsafe requests. Audit:
+                    nothing is protected, and etcd-guard only reports the requests that it would deny.
+                  enum: [Enforce, Audit]
                 conditions:
                   type: array
                   description: >-
@@ -753,7 +763,8 @@ spec:
                     installed. DataKept: some members will lose their data with their pods, because their
                     PVCs, or the owner of their PVCs, are being deleted. Writable: etcd has an alarm.
                     Progressing: etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service
-                    does not exist.
+                    does not exist. Auditing is present only in audit mode, and is then True. In that mode,
+                    the other conditions describe what would be protected.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:
@@ -764,7 +775,7 @@ spec:
                         type: string
                         description: >-
                           Reachable, Healthy, Accepted, Resilient, InForce, DeletionProtected, Injects,
-                          DataKept, Writable, Progressing or ServiceFound.
+                          DataKept, Writable, Progressing, ServiceFound or Auditing.
                         minLength: 1
                         maxLength: 316
                       status:

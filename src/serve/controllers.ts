@@ -31,7 +31,7 @@ const DEFAULT_NAMESPACE = 'etcd-guard';
  */
 export function createControllers(context: ControllersContext) {
   const { api, reader, metrics, log, running: runningAddOns, webhookConfiguration } = context;
-  const { roleLabels, optionalFeatures } = context.config;
+  const { mode, roleLabels, optionalFeatures } = context.config;
   const warnings = new WarningThrottle(log);
   /** Gauge values of each guard that this replica has reconciled. Only the Lease holder exports them. */
   const gaugesByGuard = new Map<string, GuardGauges>();
@@ -58,6 +58,7 @@ export function createControllers(context: ControllersContext) {
     readMinorVersion: context.readMinorVersion,
     webhookConfiguration,
     mayWrite,
+    mode,
     roleLabels,
     recordEvent: context.recordEvent,
     isInjectionInstalled: optionalFeatures.includes('injection'),

@@ -57,7 +57,8 @@ const CONDITION_TYPES = [
 
 /** metav1.Condition. */
 interface ObservedCondition extends ConditionState {
-  readonly type: (typeof CONDITION_TYPES)[number];
+  /** `withMode` adds Auditing. */
+  readonly type: (typeof CONDITION_TYPES)[number] | 'Auditing';
   readonly lastTransitionTime: string;
 }
 
@@ -153,7 +154,7 @@ export function buildClusterStatus(
 ): ClusterStatus {
   const conditions = buildConditions(cluster, { Accepted: acceptance, ...extras }, now);
   const reason = findMostSevereReason(conditions, hasSeenQuorum);
-  const common = { conditions, reason, lastCheckTime: now, quorumSeenTime: null };
+  const common = { conditions, reason, lastCheckTime: now, quorumSeenTime: null, mode: null };
   if ('failure' in cluster) {
     return { leader: null, ...UNKNOWN_COUNTS, disruptionsAllowed: 0, members: [], ...common };
   }
@@ -177,7 +178,7 @@ function buildConditions(
   now: string,
 ): readonly ObservedCondition[] {
   const { status, reason, message } = Accepted;
-  const statesByType: Readonly<Record<ObservedCondition['type'], ConditionState | null>> = {
+  const statesByType: Readonly<Record<(typeof CONDITION_TYPES)[number], ConditionState | null>> = {
     ...extras,
     DataKept: extras.DataKept ?? buildDataKeptCondition(cluster.pods ?? []),
     Accepted: { status, reason, message },

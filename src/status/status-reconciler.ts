@@ -12,11 +12,13 @@ import type { GuardGauges } from '../telemetry/metrics.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
+import type { Mode } from '../webhook/admission/mode.ts';
 import { buildGuardStatus, getStoredWorkloadConditions } from './guard-snapshot.ts';
 import type { ClusterStatus, WorkloadConditions } from './cluster-status.ts';
 import { readDeletedOwnerCondition } from './deleted-owners.ts';
 import { RolloutMonitor } from './held-rollout.ts';
 import { readServiceFoundCondition } from './missing-service.ts';
+import { withMode } from './mode.ts';
 import type { ReconcileHook, WriteContext } from './reconcile-hook.ts';
 import { askMembers } from './observation.ts';
 import type { RoundResult } from './cluster-status.ts';
@@ -49,6 +51,7 @@ interface ReconcilerContext extends WriteContext {
   readonly readMinorVersion: () => Promise<number>;
   /** The name of etcd-guard's ValidatingWebhookConfiguration. */
   readonly webhookConfiguration: string;
+  readonly mode: Mode;
   /** True if pods are labelled with their member's role. */
   readonly roleLabels: boolean;
   /** True if the injection component is installed. */
@@ -67,7 +70,8 @@ interface GuardState extends ReconcileSchedule {
   /** Resolves to the resourceVersion from this replica's last write, or null if there is none. */
   lastWrittenVersion: Promise<string | null>;
   writtenAt: number;
-  readonly rollouts: RolloutMonitor;
+  /** Null in audit mode, in which etcd-guard holds up no rollout. */
+  readonly rollouts: RolloutMonitor | null;
 }
 
 /** The EtcdGuard is reconciled every second until the time in this annotation. */
@@ -197,19 +201,22 @@ export class StatusReconciler {
   }
 
   #getOrCreateState(key: string): GuardState {
-    const { reader, readMinorVersion, recordEvent } = this.#context;
+    const { reader, mode, readMinorVersion, recordEvent } = this.#context;
     const state = this.#states.get(key) ?? {
       changedAt: -Infinity,
       jitter: Math.random(),
       unprotectedPodCount: 0,
       lastWrittenVersion: Promise.resolve(null),
       writtenAt: -Infinity,
-      rollouts: new RolloutMonitor({
-        api: reader.api,
-        readMinorVersion,
-        source: new KubernetesSource(reader),
-        recordEvent,
-      }),
+      rollouts:
+        mode === 'audit'
+          ? null
+          : new RolloutMonitor({
+              api: reader.api,
+              readMinorVersion,
+              source: new KubernetesSource(reader),
+              recordEvent,
+            }),
     };
     this.#states.set(key, state);
     return state;
@@ -283,7 +290,7 @@ export class StatusReconciler {
 
   /** Reads the guard's pods, asks etcd, and writes the result. */
   async #observeAndWrite(key: string, object: KubernetesObject, state: GuardState): Promise<void> {
-    const { reader, guards, isInjectionInstalled, onObserved } = this.#context;
+    const { reader, guards, isInjectionInstalled, mode, onObserved } = this.#context;
     const resolved = await reader.resolve(object, createTimeBudget(RECONCILE_TIMEOUT_MS, API_TIMEOUT_MS));
     const { guard, failure } = resolved.cluster;
     // Leave the etcd connections open if the next reconcile comes soon.
@@ -314,7 +321,7 @@ export class StatusReconciler {
     state.lastViewSummary = summarizeView(roundResult.view);
     state.unprotectedPodCount = guard.suspended === true ? 0 : (protectionGap?.pods?.length ?? 0);
     onObserved(guard, toClusterMetrics(resolved, roundResult.view, status));
-    await this.#writeStatus(resolved, status, roundResult, state);
+    await this.#writeStatus(resolved, withMode(status, mode), roundResult, state);
     await this.#writeToPods(resolved, roundResult, state);
   }
 
@@ -327,13 +334,13 @@ export class StatusReconciler {
   ): Promise<WorkloadConditions> {
     const stored = getStoredWorkloadConditions(resolved);
     const { snapshot } = resolved;
-    if (snapshot === null) return stored;
+    if (snapshot === null) return rollouts !== null ? stored : { ...stored, Progressing: null };
     const [Progressing, ServiceFound, DataKept] = await Promise.all([
-      rollouts.check(snapshot, protectionGap, stored.Progressing !== null).catch((error: unknown) => {
+      rollouts?.check(snapshot, protectionGap, stored.Progressing !== null).catch((error: unknown) => {
         // The dry run in `check` reports a failed read as one of these errors, not as an ApiError.
         const isFailedRead = error instanceof GuardSourceError || error instanceof OutOfTimeError;
         return isFailedRead ? stored.Progressing : onApiError(stored.Progressing)(error);
-      }),
+      }) ?? null,
       readServiceFoundCondition(snapshot, this.#context.reader.api, round).catch(onApiError(stored.ServiceFound)),
       readDeletedOwnerCondition(snapshot).catch(onApiError(stored.DataKept)),
     ]);
@@ -343,7 +350,7 @@ export class StatusReconciler {
   #getDelayMs({ metadata }: KubernetesObject, state: GuardState): number {
     const isWatched = Date.now() < Date.parse(metadata.annotations?.[WATCH_UNTIL_ANNOTATION] ?? '');
     if (isWatched) return MIN_RECONCILE_INTERVAL_MS;
-    const untilRolloutCheckMs = Math.max(MIN_RECONCILE_INTERVAL_MS, state.rollouts.nextCheckInMs);
+    const untilRolloutCheckMs = Math.max(MIN_RECONCILE_INTERVAL_MS, state.rollouts?.nextCheckInMs ?? Infinity);
     return Math.min(getReconcileDelayMs(state, this.#states), untilRolloutCheckMs);
   }
 

@@ -72,12 +72,15 @@ function toComparableClaims(records: VolumeRecords): unknown {
 }
 
 /** Returns the part of a status whose changes cause a write. */
-function toComparable({ conditions = [], ...rest }: GuardStatus, { ignoreMessages }: StatusUpdate): unknown {
+function toComparable({ conditions = [], ...rest }: GuardStatus, update: StatusUpdate): unknown {
+  const { ignoreMessages, storedStatus } = update;
+  // An older CRD drops `mode`, so its absence must not cause a write. The next write adds it where it can be stored.
+  const mode = storedStatus.mode === undefined ? null : rest.mode;
   const comparedConditions = conditions.map((condition) =>
     ignoreMessages ? { ...condition, message: '' } : condition,
   );
   // `quorumSeenTime` can be ignored: when a quorum is first seen, other fields change too.
-  return { ...rest, conditions: comparedConditions, lastCheckTime: null, quorumSeenTime: null };
+  return { ...rest, mode, conditions: comparedConditions, lastCheckTime: null, quorumSeenTime: null };
 }
 
 /** Returns the status fields that this version does not know. Replicas of a newer version may rely on them. */

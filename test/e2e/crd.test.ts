@@ -264,14 +264,14 @@ describe('EtcdGuards on a real API server', () => {
     test('is what kubectl get prints', async () => {
       await api.admin.create(GUARDS, guard('printed'));
       const lastCheckTime = new Date(Date.now() - 12 * 60_000).toISOString();
-      await putStatus('printed', { ...status, lastCheckTime });
+      await putStatus('printed', { ...status, lastCheckTime, mode: 'Audit' });
       const age = expect.stringMatching(/^\d+s$/);
       for (const kind of ['etcdguards', 'etcdguard', 'eg']) {
         const { stdout } = await api.kubectl('get', kind, 'printed');
         const rows = stdout.split('\n').map((line) => line.split(/ {2,}/));
         expect(rows).toEqual([
-          ['NAME', 'LEADER', 'HEALTHY', 'QUORUM', 'DISRUPTIONS ALLOWED', 'AGE', 'REASON', 'LAST CHECK'],
-          ['printed', 'etcd-0', '3/3', '2', '1', age, 'NamespaceNotLabelled', '12m'],
+          ['NAME', 'LEADER', 'HEALTHY', 'QUORUM', 'DISRUPTIONS ALLOWED', 'AGE', 'REASON', 'LAST CHECK', 'MODE'],
+          ['printed', 'etcd-0', '3/3', '2', '1', age, 'NamespaceNotLabelled', '12m', 'Audit'],
         ]);
       }
     });

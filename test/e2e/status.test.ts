@@ -121,6 +121,7 @@ describe('the status of an EtcdGuard, with two replicas', () => {
       'AGE',
       'REASON',
       'LAST CHECK',
+      'MODE',
     ]);
     // All is well: there is no reason.
     expect(line.trimEnd().split(/ +/)).toStrictEqual([
@@ -131,6 +132,7 @@ describe('the status of an EtcdGuard, with two replicas', () => {
       '1',
       expect.stringMatching(/^\d+m?\d*s?$/),
       expect.stringMatching(/^\d+s$/),
+      'Enforce',
     ]);
     const status = await read();
     expect(status.conditions).toMatchObject([

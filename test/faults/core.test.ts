@@ -165,6 +165,7 @@ async function updateStatus(world: World): Promise<void> {
     guards,
     readMinorVersion: async () => 34,
     webhookConfiguration: 'etcd-guard',
+    mode: 'enforce',
     roleLabels: false,
     isInjectionInstalled: false,
     hooks: [],

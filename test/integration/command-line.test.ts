@@ -409,6 +409,7 @@ describe('against a real cluster', () => {
               ],
               lastCheckTime: CONDITION_TIME,
               quorumSeenTime: null,
+              mode: null,
             },
             pods: cluster.members.map(({ name }) => ({
               pod: name,

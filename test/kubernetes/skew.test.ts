@@ -96,6 +96,7 @@ describe('beside replicas of another version', () => {
       conditions: [],
       lastCheckTime: new Date(NOW_MS).toISOString(),
       quorumSeenTime: null,
+      mode: 'Enforce',
     };
     const seen = {
       object,

@@ -25,6 +25,7 @@ import {
   statefulSetObject,
   webhookObject,
 } from '../fakes/kubernetes-objects.ts';
+import type { Mode } from '../../src/webhook/admission/mode.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const SERVICE = { kind: 'Service', metadata: { name: 'peers', namespace: 'default' } };
@@ -55,6 +56,10 @@ beforeEach(async () => {
     nowMs: Date.now,
     onView: () => undefined,
   });
+  await start('enforce');
+});
+
+async function start(mode: Mode): Promise<void> {
   const guards = watchGuards(api, {
     onChanged: (guard, before) => reconciler.onGuardChanged(guard, before),
     onDeleted: (guard) => reconciler.onGuardDeleted(guard),
@@ -67,6 +72,7 @@ beforeEach(async () => {
     readMinorVersion: () => Promise.resolve(minorVersion),
     webhookConfiguration: 'etcd-guard',
     mayWrite: () => true,
+    mode,
     roleLabels: false,
     isInjectionInstalled: false,
     hooks: [],
@@ -77,7 +83,7 @@ beforeEach(async () => {
   guards.start();
   reconciler.start();
   await advance(2 * INTERVAL_MS);
-});
+}
 
 afterEach(() => {
   reconciler.stop();
@@ -161,6 +167,16 @@ async function listAlarmSamples(): Promise<readonly string[]> {
 }
 
 describe('a rollout', () => {
+  test('is no longer reported as held up after a switch to audit mode', async () => {
+    await holdRollout();
+    reconciler.stop();
+    events = [];
+    await start('audit');
+    expect(findCondition('Progressing')).toBeUndefined();
+    expect(getStatus().reason).toBe('NotAllVotersHealthy');
+    expect(events).toEqual([]);
+  });
+
   test('that is refused is shown within a minute, with its cause and how to make the controller retry', async () => {
     await holdRollout();
     await expectShownEverywhere('Progressing', 'StatefulSet etcd is held up at etcd-2');

@@ -30,6 +30,7 @@ import {
 } from '../fakes/kubernetes-objects.ts';
 import { randomNumbers } from '../fakes/random-numbers.ts';
 import type { ReconcileHook } from '../../src/status/reconcile-hook.ts';
+import { MODES, type Mode } from '../../src/webhook/admission/mode.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 /** The objects that make the API server send reviews for the namespace `default`. */
@@ -69,7 +70,9 @@ async function start({
   roleLabels = false,
   injects = false,
   followers = [],
+  mode = 'enforce',
 }: {
+  readonly mode?: Mode;
   readonly followers?: readonly ReconcileHook[];
   readonly roleLabels?: boolean;
   readonly injects?: boolean;
@@ -96,6 +99,7 @@ async function start({
     readMinorVersion: () => Promise.resolve(34),
     webhookConfiguration: 'etcd-guard',
     mayWrite: canWrite,
+    mode,
     roleLabels,
     isInjectionInstalled: injects,
     hooks: followers,
@@ -106,6 +110,11 @@ async function start({
   guards.start();
   reconciler.start();
   await advance(500);
+}
+
+async function restart(mode: Mode): Promise<void> {
+  reconciler.stop();
+  await start({ mode });
 }
 
 function advance(ms: number): Promise<unknown> {
@@ -212,7 +221,7 @@ function countReconciles(): number {
 class Pruning extends FakeKubernetes {
   override replace<T extends KubernetesObject>(resource: Resource<T>, object: T, options: WriteOptions) {
     const status: Readonly<Record<string, unknown>> = { ...Object(object['status']) };
-    const { lastCheckTime: _, ...known } = status;
+    const { lastCheckTime: _, mode: _mode, ...known } = status;
     return super.replace(resource, { ...object, status: known }, options);
   }
 }
@@ -256,6 +265,7 @@ describe('the status of an EtcdGuard', () => {
       quorum: 2,
       disruptionsAllowed: 1,
       quorumSeenTime: expect.any(String),
+      mode: 'Enforce',
       members: [
         { ...member, pod: 'etcd-0', name: 'etcd-0', id: 'a1', role: 'Leader' },
         { ...member, pod: 'etcd-1', name: 'etcd-1', id: 'a2', role: 'Follower' },
@@ -346,14 +356,17 @@ describe('the status of an EtcdGuard', () => {
     expect(looked.length - before).toBeLessThanOrEqual(23);
   });
 
-  test('is not rewritten at every reconcile when the CRD prunes lastCheckTime', async () => {
-    api = new Pruning(...INSTALLATION, guardObject(), ...PODS.map((pod) => podObject(pod)));
-    await start();
-    const before = api.calls.length;
-    await advance(600_000);
-    const replaced = api.calls.slice(before).filter(({ verb }) => verb === 'replace');
-    expect(replaced.length).toBeLessThanOrEqual(10);
-  });
+  test.each(MODES)(
+    'is not rewritten at every reconcile when the CRD prunes lastCheckTime and mode (%s)',
+    async (mode) => {
+      api = new Pruning(...INSTALLATION, guardObject(), ...PODS.map((pod) => podObject(pod)));
+      await start({ mode });
+      const before = api.calls.length;
+      await advance(600_000);
+      const replaced = api.calls.slice(before).filter(({ verb }) => verb === 'replace');
+      expect(replaced.length).toBeLessThanOrEqual(10);
+    },
+  );
 
   test('has a lastCheckTime in the future corrected', async () => {
     api.put(guardObject({ status: { lastCheckTime: '2040-01-01T00:00:00Z' } }));
@@ -1403,5 +1416,50 @@ describe('a member that answers Status, but serves no read', () => {
     await start();
     expect(readStatus()).toMatchObject({ health: '3/3' });
     expect(etcd.calls).not.toContain('prove');
+  });
+});
+
+describe('the mode in the status', () => {
+  const HEALTHY = 'Reachable=True/QuorumAnswers Healthy=True/AllVotersHealthy';
+
+  test('follows a switch at once, and no condition changes its status', async () => {
+    api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
+    const common = `${HEALTHY} Accepted=True/Accepted Resilient=True/LossTolerated`;
+    await start();
+    const enforcing = readStatus();
+    expect(enforcing).toMatchObject({ mode: 'Enforce' });
+    expect(listConditions()).toBe(`${common} InForce=True/QuorumSeen`);
+
+    await restart('audit');
+    expect(readStatus()).toMatchObject({ mode: 'Audit', leader: 'etcd-0', disruptionsAllowed: 1 });
+    expect(readStatus()).not.toHaveProperty('reason');
+    expect(listConditions()).toBe(`${common} InForce=True/AuditMode Auditing=True/AuditMode`);
+    expect(readMessages()).toContain('"not enforced in audit mode. When enforcing: protects 3 pods"');
+
+    await restart('enforce');
+    expect(readStatus()).toStrictEqual({ ...enforcing, lastCheckTime: expect.any(String) });
+  });
+
+  test('causes no further writes in audit mode', async () => {
+    await start({ mode: 'audit' });
+    await advance(600_000);
+    expect(countWrites()).toBe(1);
+  });
+
+  test.each([
+    ['Suspended', { suspend: true }],
+    ['Invalid', { policy: { leader: 'Nonsense' } }],
+  ])('is also set for an EtcdGuard that is %s', async (reason, spec) => {
+    api.put(guardObject({ spec }));
+    await start({ mode: 'audit' });
+    expect(readStatus()).toMatchObject({ mode: 'Audit', reason });
+  });
+
+  test('is corrected at once if an older version has left a stale value', async () => {
+    await start();
+    reconciler.stop();
+    api.put({ ...api.at('EtcdGuard', 'etcd'), status: { ...readStatus(), mode: 'Audit' } });
+    await start();
+    expect(readStatus()).toMatchObject({ mode: 'Enforce' });
   });
 });

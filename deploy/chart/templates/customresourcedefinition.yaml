@@ -56,6 +56,10 @@ spec:
           jsonPath: .spec.policy.deletionProtection
           priority: 1
           type: boolean
+        - name: Mode
+          description: Enforce, or Audit if etcd-guard denies nothing and only reports.
+          jsonPath: .status.mode
+          type: string
       schema:
         openAPIV3Schema:
           description: EtcdGuard protects the pods of one etcd cluster. It denies deletions and evictions that would remove the leader or break the quorum. To shut down the whole cluster, set spec.suspend first.
@@ -486,7 +490,7 @@ spec:
               description: The cluster as etcd-guard last saw it. To decide on a deletion, etcd-guard queries etcd directly and does not rely on this status, except for disruptedPods.
               properties:
                 conditions:
-                  description: "Reachable: enough members respond to determine the cluster's state. Healthy: there is a leader, and all voters are healthy. Accepted: the spec is valid, no other EtcdGuard selects the pods, and the API server calls the webhook for them. Resilient: the cluster can lose a voter, no learner is behind, the quorum is not known to depend on a single node, and no data is known to be deleted with its pod. Two conditions depend on the policy. InForce (with policy.unknown AllowUntilSeen): a quorum has been seen, so deletions that can't be checked are denied. DeletionProtected (with policy.deletionProtection): at least one PVC is protected. The others are present only when False. Injects: spec.inject has no effect, because the component injection is not installed. DataKept: some members will lose their data with their pods, because their PVCs, or the owner of their PVCs, are being deleted. Writable: etcd has an alarm. Progressing: etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service does not exist."
+                  description: "Reachable: enough members respond to determine the cluster's state. Healthy: there is a leader, and all voters are healthy. Accepted: the spec is valid, no other EtcdGuard selects the pods, and the API server calls the webhook for them. Resilient: the cluster can lose a voter, no learner is behind, the quorum is not known to depend on a single node, and no data is known to be deleted with its pod. Two conditions depend on the policy. InForce (with policy.unknown AllowUntilSeen): a quorum has been seen, so deletions that can't be checked are denied. DeletionProtected (with policy.deletionProtection): at least one PVC is protected. The others are present only when False. Injects: spec.inject has no effect, because the component injection is not installed. DataKept: some members will lose their data with their pods, because their PVCs, or the owner of their PVCs, are being deleted. Writable: etcd has an alarm. Progressing: etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service does not exist. Auditing is present only in audit mode, and is then True. In that mode, the other conditions describe what would be protected."
                   items:
                     properties:
                       lastTransitionTime:
@@ -516,7 +520,7 @@ spec:
                           - Unknown
                         type: string
                       type:
-                        description: Reachable, Healthy, Accepted, Resilient, InForce, DeletionProtected, Injects, DataKept, Writable, Progressing or ServiceFound.
+                        description: Reachable, Healthy, Accepted, Resilient, InForce, DeletionProtected, Injects, DataKept, Writable, Progressing, ServiceFound or Auditing.
                         maxLength: 316
                         minLength: 1
                         type: string
@@ -630,6 +634,12 @@ spec:
                     type: object
                   type: array
                   x-kubernetes-list-type: atomic
+                mode:
+                  description: 'The mode of the whole installation. Enforce: etcd-guard denies unsafe requests. Audit: nothing is protected, and etcd-guard only reports the requests that it would deny.'
+                  enum:
+                    - Enforce
+                    - Audit
+                  type: string
                 observedGeneration:
                   description: The metadata.generation of the spec that this status is based on.
                   format: int64

@@ -256,6 +256,11 @@ const OTHER_REASONS: Explanations = {
     'Deletion protection is on, but no member whose data is on a PVC has responded yet.',
     'If the data is not on a PVC, move it to one: only PVCs can be protected.',
   ],
+  AuditMode: [
+    'nothing is protected, on purpose',
+    'etcd-guard is in audit mode. It allows every request, and reports those that it would deny. The other reasons describe what happens when it enforces.',
+    'To protect etcd, switch to enforcing (docs/audit-mode.md).',
+  ],
   QuorumAnswers: ['all is well', 'A quorum of voters responds with the same member list.'],
   AllVotersHealthy: ['all is well', 'A leader is confirmed, and every voter is healthy.'],
   LossTolerated: ['all is well', 'There are enough voters to lose one, and no learner is behind.'],

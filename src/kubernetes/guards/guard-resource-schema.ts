@@ -190,6 +190,7 @@ export const statusSchema = z.object({
   conditions: z.array(condition).optional(),
   lastCheckTime: dateTime.optional(),
   quorumSeenTime: dateTime.optional(),
+  mode: z.enum(['Enforce', 'Audit']).optional(),
 });
 
 /** The columns of `kubectl get etcdguards`, `etcd-guard status` and the status page, in order. */

@@ -26,6 +26,7 @@ test('knows exactly the reasons that a condition of an EtcdGuard can have', asyn
   const files = [
     'status/cluster-status',
     'status/in-force',
+    'status/mode',
     'status/guard-snapshot',
     'status/data-kept',
     'status/deleted-owners',
