@@ -8,7 +8,11 @@ import { wentWithOperatorObject } from '../kubernetes/guards/deleted-owner.ts';
 import { listRecordedClaims } from '../kubernetes/guards/deletion-protection.ts';
 import { parseVolumeRecords, type VolumeRecord } from '../kubernetes/guards/volume-records.ts';
 import { toCustomResourceOwner } from '../kubernetes/members/custom-owner.ts';
-import { isDeletedWithPods } from '../kubernetes/members/stateful-set.ts';
+import {
+  areDependentsCollected,
+  getLifecycle,
+  readOwnerLifecycle,
+} from '../kubernetes/members/stateful-set-lifecycle.ts';
 import type { OwnerReference } from '../objects/metadata.ts';
 
 type Snapshot = Pick<ClusterSnapshot, 'object' | 'guard' | 'api' | 'livePods'>;
@@ -68,8 +72,8 @@ async function listDeletedOwners({ metadata }: KubernetesObject, snapshot: Snaps
 async function isDeleted(owner: OwnerReference, claimUid: string, snapshot: Snapshot) {
   const { object, guard, api, livePods } = snapshot;
   if (isStatefulSet(owner)) {
-    const set = await api.get(statefulSetsIn(guard.namespace), owner.name, API_TIMEOUT_MS);
-    return set?.metadata.uid !== owner.uid || isDeletedWithPods(set);
+    // Orphaning needs no advice: the garbage collector removes the owner references by itself.
+    return areDependentsCollected(await readOwnerLifecycle(api, guard.namespace, owner, API_TIMEOUT_MS));
   }
   // With `whenScaled: Delete` a claim is given to its last pod.
   if (owner.kind === 'Pod') return !livePods.some(({ uid }) => uid === owner.uid);
@@ -91,8 +95,6 @@ async function readOwnersOfWorkloads({ guard, api, livePods }: Snapshot): Promis
   const sets = await Promise.all(
     [...names].map((name) => api.get(statefulSetsIn(guard.namespace), name, API_TIMEOUT_MS)),
   );
-  const setOwners = sets.flatMap((set) =>
-    set === null || set.metadata.deletionTimestamp !== undefined ? [] : (set.metadata.ownerReferences ?? []),
-  );
+  const setOwners = sets.flatMap((set) => (getLifecycle(set) === 'Live' ? (set?.metadata.ownerReferences ?? []) : []));
   return [...podOwners, ...setOwners];
 }

@@ -5,6 +5,7 @@ import {
   getUpdateRevision,
   usesRecreate,
 } from '../kubernetes/members/stateful-set.ts';
+import { getLifecycle } from '../kubernetes/members/stateful-set-lifecycle.ts';
 import type { StatefulSet } from '../objects/kinds.ts';
 
 /** The first minor version of Kubernetes that has the feature MaxUnavailableStatefulSet on by default. */
@@ -31,9 +32,8 @@ export async function withDefaultMaxUnavailable<T extends StatefulSet>(
  * Kubernetes' pkg/controller/statefulset.
  */
 export function findNextDeletion(set: StatefulSet, pods: readonly LivePod[]): LivePod | null {
-  const { metadata = {} } = set;
-  if (metadata.deletionTimestamp !== undefined) return null;
-  const ownPods = pods.filter(({ owner }) => owner?.uid === metadata.uid);
+  if (getLifecycle(set) !== 'Live') return null;
+  const ownPods = pods.filter(({ owner }) => owner?.uid === set.metadata?.uid);
   if (usesRecreate(set)) return ownPods.findLast((pod) => !pod.terminating && isOutdated(pod, set)) ?? null;
   return findNextInOrder(set, ownPods);
 }

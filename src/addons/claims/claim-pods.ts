@@ -14,7 +14,7 @@ import type { StatefulSet } from '../../objects/kinds.ts';
 import { formatSelector, type LabelSelector } from '../../kubernetes/guards/label-selector.ts';
 import { mergeSelectors } from '../../kubernetes/guards/merge-selectors.ts';
 import type { Pod } from '../../objects/pod.ts';
-import { isDeletedWithPods } from '../../kubernetes/members/stateful-set.ts';
+import { areDependentsCollected, getLifecycle } from '../../kubernetes/members/stateful-set-lifecycle.ts';
 import { isStatefulSet, podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
 
 /** A guarded pod, with the client and the timeout for reading the objects that it refers to. */
@@ -119,8 +119,8 @@ export async function hasLiveStatefulSet(
 ): Promise<boolean> {
   const checks = parseClaimName(claim).map(async ({ set: name, template }) => {
     const set = await api.get(statefulSetsIn(namespace), name, remainingMs());
-    if (set === null || set.metadata.deletionTimestamp !== undefined) return false;
-    const { replicas, volumeClaimTemplates = [] } = set.spec ?? {};
+    if (getLifecycle(set) !== 'Live') return false;
+    const { replicas, volumeClaimTemplates = [] } = set?.spec ?? {};
     return replicas !== 0 && volumeClaimTemplates.some(({ metadata }) => metadata?.name === template);
   });
   return (await Promise.all(checks)).includes(true);
@@ -134,9 +134,10 @@ export async function areAllPodsGoing(
 ): Promise<boolean> {
   const checks = pods.map(async ({ namespace, owner, terminating }) => {
     if (owner === null || !isStatefulSet(owner)) return terminating;
+    // Looked up by name alone: a replacement of the pod's StatefulSet is about to use the same claims.
     return api
       .get(statefulSetsIn(namespace), owner.name, remainingMs())
-      .then((set) => set === null || isDeletedWithPods(set), onApiError(false));
+      .then((set) => areDependentsCollected(getLifecycle(set)), onApiError(false));
   });
   return (await Promise.all(checks)).every(Boolean);
 }
@@ -174,9 +175,9 @@ function buildPodFromTemplate(
 }
 
 /** True if the StatefulSet wants a pod of that ordinal and has a claim template of that name. */
-function needsClaim({ metadata, spec = {} }: Stored<StatefulSet>, { template, ordinal }: ClaimNameParts): boolean {
-  const { replicas = 1, ordinals, volumeClaimTemplates = [] } = spec;
+function needsClaim(set: Stored<StatefulSet>, { template, ordinal }: ClaimNameParts): boolean {
+  const { replicas = 1, ordinals, volumeClaimTemplates = [] } = set.spec ?? {};
   const index = ordinal - (ordinals?.start ?? 0);
-  const isWanted = metadata.deletionTimestamp === undefined && index >= 0 && index < replicas;
+  const isWanted = getLifecycle(set) === 'Live' && index >= 0 && index < replicas;
   return isWanted && volumeClaimTemplates.some((claim) => claim.metadata?.name === template);
 }

@@ -7,6 +7,7 @@ import {
   getUpdateRevision,
   usesRecreate,
 } from '../../kubernetes/members/stateful-set.ts';
+import { getLifecycle } from '../../kubernetes/members/stateful-set-lifecycle.ts';
 import { isNamedAfter, isOutOfRange } from '../../decision/ordinals.ts';
 import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
@@ -78,8 +79,7 @@ type ReplicaChange = Pick<ShrinkRequest, 'operation' | 'from' | 'to' | 'firstOrd
 function parseReplicaChange(request: Json, before: StatefulSet): ReplicaChange | null {
   const subresource = toText(request['subResource']);
   if (request['operation'] === 'DELETE') {
-    const isTerminating = nonEmpty(before.metadata?.deletionTimestamp) !== null;
-    const deletesPods = subresource === '' && !isTerminating && !orphansPods(request);
+    const deletesPods = subresource === '' && getLifecycle(before) === 'Live' && !orphansPods(request);
     return deletesPods ? { operation: 'delete', from: getReplicas(before, 1), to: 0 } : null;
   }
   if (request['operation'] !== 'UPDATE' || !['', 'scale'].includes(subresource)) return null;

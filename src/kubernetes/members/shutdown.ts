@@ -8,7 +8,8 @@ import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 import { wentWithOperatorObject } from '../guards/deleted-owner.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 import { readExactDataRetention, type PodWithSpec } from './data-loss.ts';
-import { getFirstOrdinal, getPodRevision, getUpdateRevision, isDeletedWithPods, usesRecreate } from './stateful-set.ts';
+import { getFirstOrdinal, getPodRevision, getUpdateRevision, usesRecreate } from './stateful-set.ts';
+import { areDependentsCollected, getOwnerLifecycle } from './stateful-set-lifecycle.ts';
 
 interface ShutdownRequest {
   readonly caller: Caller | undefined;
@@ -31,8 +32,12 @@ export async function readShutdown(
   try {
     if (owner === null || !isStatefulSet(owner)) return await readCollection(pod, request, api, timeoutMs);
     const set = await api.get(statefulSetsIn(namespace), owner.name, timeoutMs);
-    if (set?.metadata.uid !== owner.uid || isStopped(set)) return 'stop';
-    return set.metadata.deletionTimestamp === undefined && isRecreated(pod, set, request.caller) ? 'recreate' : null;
+    const lifecycle = getOwnerLifecycle(owner, set);
+    if (set === null || areDependentsCollected(lifecycle)) return 'stop';
+    // The pods are meant to stay, and the controller no longer acts on the spec.
+    if (lifecycle === 'Orphaning') return null;
+    if (set.spec?.replicas === 0) return 'stop';
+    return isRecreated(pod, set, request.caller) ? 'recreate' : null;
   } catch {
     return null;
   }
@@ -57,10 +62,6 @@ export async function readShutdownFacts(
 async function readCollection(pod: PodSnapshot, { caller, guard }: ShutdownRequest, api: ApiGetter, timeoutMs: number) {
   if (!mayBeGarbageCollector(caller)) return null;
   return (await wentWithOperatorObject(pod.owner?.uid, guard, api, timeoutMs)) ? 'stop' : null;
-}
-
-function isStopped(set: StatefulSet): boolean {
-  return set.metadata?.deletionTimestamp === undefined ? set.spec?.replicas === 0 : isDeletedWithPods(set);
 }
 
 /** True if the pod is outdated, and its StatefulSet has `updateStrategy: Recreate`. */

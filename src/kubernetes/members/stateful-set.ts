@@ -4,11 +4,16 @@ import type { StatefulSet } from '../../objects/kinds.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { ApiGetter } from '../api/api.ts';
 import { isStatefulSet, statefulSetsIn } from '../api/resources.ts';
+import { areDependentsCollected, getLifecycle } from './stateful-set-lifecycle.ts';
 
 /** The timeout for reading a StatefulSet. It is short because no verdict depends on the result. */
 const READ_TIMEOUT_MS = 1_000;
 
-/** Reads the StatefulSets that own these pods, and leaves out those that can't be read. Never rejects. */
+/**
+ * Reads the StatefulSets of these pods. Leaves out those that can't be read, and those that are orphaning their pods
+ * and so would not recreate one. A replacement with the same name counts, because it creates the next pods. Never
+ * rejects.
+ */
 export async function readStatefulSetStates(
   pods: readonly PodSnapshot[],
   api: ApiGetter,
@@ -19,7 +24,7 @@ export async function readStatefulSetStates(
   const states = [...podsByOwner].map(async ([name, ownedPods]) => {
     if (name === null) return [];
     return api.get(resource, name, Math.min(READ_TIMEOUT_MS, timeoutMs)).then(
-      (set) => [toState(name, set, ownedPods)],
+      (set) => (getLifecycle(set) === 'Orphaning' ? [] : [toState(name, set, ownedPods)]),
       () => [],
     );
   });
@@ -28,7 +33,7 @@ export async function readStatefulSetStates(
 
 function toState(name: string, set: StatefulSet | null, pods: readonly PodSnapshot[]): StatefulSetState {
   // A StatefulSet that is gone, or being deleted with its pods, counts as scaled to 0.
-  if (set === null || isDeletedWithPods(set)) return { name, firstOrdinal: 0, replicas: 0 };
+  if (set === null || areDependentsCollected(getLifecycle(set))) return { name, firstOrdinal: 0, replicas: 0 };
   const revision = getUpdateRevision(set);
   const hasOutdatedPod = pods.some((pod) => !pod.terminating && getPodRevision(pod) !== revision);
   return {
@@ -65,11 +70,6 @@ export function getPodRevision({ labels }: Pick<PodSnapshot, 'labels'>): string 
 
 export function getFirstOrdinal({ spec }: StatefulSet): number {
   return spec?.ordinals?.start ?? 0;
-}
-
-/** True if the StatefulSet is being deleted together with its pods. */
-export function isDeletedWithPods({ metadata = {} }: StatefulSet): boolean {
-  return metadata.deletionTimestamp !== undefined && !metadata.finalizers?.includes('orphan');
 }
 
 /**

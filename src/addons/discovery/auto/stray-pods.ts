@@ -1,5 +1,6 @@
 import { isStatefulSet } from '../../../kubernetes/api/resources.ts';
 import type { Member } from '../../../kubernetes/members/member.ts';
+import { areDependentsCollected, getOwnerLifecycle } from '../../../kubernetes/members/stateful-set-lifecycle.ts';
 import { findMembers } from '../clusters.ts';
 import { getOperatorServiceName } from '../operators.ts';
 import { findExclusion } from './exclusions.ts';
@@ -28,7 +29,7 @@ export function findStrayPods(state: NamespaceState): readonly Finding[] {
   );
 }
 
-/** True if the pod's StatefulSet is gone. For an operator's pod, checks the Service in the pod's peer URL instead. */
+/** True if the pod goes with its StatefulSet. For an operator's pod, checks the Service in its peer URL instead. */
 function awaitsGarbageCollection(
   { pod: { owner }, object, settings }: Member,
   { statefulSets, services }: NamespaceState,
@@ -39,5 +40,6 @@ function awaitsGarbageCollection(
     return isInUrl && !services.some(({ metadata }) => metadata.name === service);
   }
   if (owner === null || !isStatefulSet(owner)) return false;
-  return !statefulSets.some(({ metadata }) => metadata.uid === owner.uid);
+  const set = statefulSets.find(({ metadata }) => metadata.name === owner.name) ?? null;
+  return areDependentsCollected(getOwnerLifecycle(owner, set));
 }
