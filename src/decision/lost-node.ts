@@ -35,12 +35,20 @@ function withoutAvertedRisk(pod: PodFacts): PodFacts {
 
 /** Returns why a silent pod on a lost node has to stay, or null if a denial would keep nothing. */
 export function findReasonToStay(context: RuleContext): ReasonToStay | null {
-  const { target } = context.situation;
-  if (context.guard?.membersRunOnNodes === true) return { kind: 'StandIn' };
-  if (target.data.kind !== 'retained') return { kind: 'DataGoesWithPod' };
-  if (target.data.onHostPath === true) return { kind: 'DataOnHostPath' };
   const follower = listPodsNamingLeader(context).find((pod) => !isStalled(pod, context));
-  return follower === undefined ? null : { kind: 'LeaderNamed', pod: follower.name };
+  return findTieToNode(context) ?? (follower === undefined ? null : { kind: 'LeaderNamed', pod: follower.name });
+}
+
+/** True if the target is silent on a lost node, and its next pod would have its data on any other node. */
+export function canMoveFromLostNode(context: RuleContext): boolean {
+  return isSilentOnLostNode(context) && findTieToNode(context) === null;
+}
+
+/** Returns why the target's data can't follow its pod to another node, or null if it can. */
+function findTieToNode({ guard, situation: { target } }: RuleContext): ReasonToStay | null {
+  if (guard?.membersRunOnNodes === true) return { kind: 'StandIn' };
+  if (target.data.kind !== 'retained') return { kind: 'DataGoesWithPod' };
+  return target.data.onHostPath === true ? { kind: 'DataOnHostPath' } : null;
 }
 
 /** A member whose disk stalls goes on naming its last leader. Returns the step that has those who name one serve a read. */

@@ -10,6 +10,7 @@ import {
   lostNodeScenes,
   scenes,
   smallScenes,
+  strandedFounderScenes,
   type Scene,
 } from './random-situation.ts';
 
@@ -100,6 +101,22 @@ test('both implementations agree on pods that have founded their own clusters', 
       for (const situation of listStages(scene)) {
         const real = toComparable(toCore(decide(situation)));
         const isByRule = situation.guards[0]?.policy.unknown === 'Deny' && situation.pods.length > 1;
+        if (isByRule && real.kind === 'allow' && real.reason === 'Unverifiable') allowed += 1;
+        expect(real).toEqual(toComparable(decideNaively(situation)));
+      }
+    }),
+    { numRuns: 1_500 },
+  );
+  expect(allowed).toBeGreaterThan(10);
+}, 600_000);
+
+test('both implementations agree on a lost node beside several clusters', () => {
+  let allowed = 0;
+  fc.assert(
+    fc.property(strandedFounderScenes, (scene) => {
+      for (const situation of listStages(scene)) {
+        const real = toComparable(toCore(decide(situation)));
+        const isByRule = situation.guards[0]?.policy.unknown === 'Deny';
         if (isByRule && real.kind === 'allow' && real.reason === 'Unverifiable') allowed += 1;
         expect(real).toEqual(toComparable(decideNaively(situation)));
       }

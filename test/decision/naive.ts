@@ -522,10 +522,12 @@ function judgeHungMember(w: World, id: Reading): Core | null {
 function judgeFounder(w: World): Core | null {
   const { s, guard } = w;
   const own = getStatus(w, s.target.name);
-  if (own === null) return null;
+  const isStranded = s.target.onLostNode === true && isTargetSilent(w);
+  const staysOnNode = guard.membersRunOnNodes === true || 'onHostPath' in s.target.data;
   const conditions = [
     guard.policy.quorum === 'Warn',
-    listAgreedLists(w.heard).length > 1 || (w.list !== null && own.clusterId !== w.clusterId),
+    own !== null || (isStranded && !staysOnNode),
+    listAgreedLists(w.heard).length > 1 || (own !== null && w.list !== null && own.clusterId !== w.clusterId),
     s.target.data.kind === 'retained',
     s.obstacle === null && s.handOff.kind === 'not-attempted',
   ];

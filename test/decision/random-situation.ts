@@ -252,6 +252,18 @@ export const founderScenes = sceneSketches(weighted([1, 2], [3, 3])).map((sketch
   }),
 );
 
+/** The node of the target is lost, and each other pod leads a cluster of its own. */
+export const strandedFounderScenes = sceneSketches(weighted([1, 3])).map((sketch) =>
+  buildScene({
+    ...sketch,
+    target: 0,
+    onLostNode: true,
+    pods: sketch.pods.map((one, index) =>
+      index === 0 ? { ...one, answer: 'silent' } : { ...one, list: 'itself', names: 'itself' },
+    ),
+  }),
+);
+
 /** What the record above generates. */
 interface SceneSketch {
   readonly voters: number;

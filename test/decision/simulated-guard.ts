@@ -12,6 +12,7 @@ import type {
   Reason,
   Reservation,
   Situation,
+  StatusAnswer,
 } from '../../src/decision/situation.ts';
 import type { Allow, HandOffStep } from '../../src/decision/verdict.ts';
 import { isReady, type Dice, type Member, type SimulatedCluster } from './simulated-cluster.ts';
@@ -63,6 +64,8 @@ export interface Surroundings {
   readonly hangingMembers?: true;
   /** Members keep their data on emptyDirs. */
   readonly onEmptyDirs?: true;
+  /** Members keep their data on hostPaths. */
+  readonly onHostPaths?: true;
   /** Guards have never seen a quorum, and begin without a way to any member. */
   readonly neverSawQuorum?: true;
   /** Guards have `quorum: Warn`, and know whether their cluster has one voter. */
@@ -289,7 +292,7 @@ export class SimulatedGuard {
       data:
         this.#world.surroundings.onEmptyDirs && this.#world.design.data
           ? { kind: 'lost', where: 'on an emptyDir' }
-          : { kind: 'retained' },
+          : { kind: 'retained', ...(this.#world.surroundings.onHostPaths && { onHostPath: true }) },
       hasEtcdLabel: true,
       ...(this.#world.onLostNodes.has(target.uid) && { onLostNode: true }),
       ...(this.#world.nowMs < this.#world.atZeroUntilMs && { shutDown: true }),
@@ -373,6 +376,10 @@ export class SimulatedGuard {
     const proof = new Map<string, ProofAnswer>();
     for (const pod of order) {
       yield* this.#pause();
+      if (pod === STRAY_POD.name) {
+        proof.set(pod, { served: true, statusAfterRead: STRAY_ANSWER, cause: null });
+        continue;
+      }
       const member = cluster.getMember(pod);
       const cut = cutOff[this.#ask.guard]?.has(member.index) === true;
       const served = !design.proof || (!cut && cluster.isServing(member));
@@ -492,7 +499,7 @@ export class SimulatedGuard {
 
 const STRAY_POD = { name: 'stray', address: 'stray:2379', hosts: ['stray'], terminating: false, cordoned: false };
 const STRAY_ID = parseMemberId('5');
-const STRAY_ANSWER: Answer = {
+const STRAY_ANSWER: StatusAnswer = {
   kind: 'status',
   id: STRAY_ID,
   clusterId: '55',

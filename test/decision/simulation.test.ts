@@ -100,6 +100,22 @@ test.each([
   600_000,
 );
 
+test.each([
+  ['on PVCs', {}, true],
+  ['on hostPaths', { onHostPaths: true }, false],
+  ['on emptyDirs', { onEmptyDirs: true }, false],
+] as const)(
+  'beside a second cluster, a pod leaves a lost node only if its data moves with it: %s',
+  (_, data, areMoved) => {
+    const faults = { acceptsDowntime: true, secondCluster: true, lostNodes: true } as const;
+    const outcomes = seeds(RUNS / 5).map((seed) =>
+      simulate(seed, FULL_DESIGN, { ...DEFAULT_SURROUNDINGS, ...faults, ...data }),
+    );
+    expect(outcomes.some(({ moved }) => moved > 0)).toBe(areMoved);
+  },
+  600_000,
+);
+
 test('deletions stay safe beside a second cluster with quorum: Enforce', () => {
   expect(findViolation(FULL_DESIGN, RUNS / 10, { ...DEFAULT_SURROUNDINGS, secondCluster: true })).toBeNull();
 }, 600_000);

@@ -21,6 +21,8 @@ export interface Outcome {
   readonly collected: number;
   /** Pods that were let go from a lost node while no member led. */
   readonly freed: number;
+  /** Pods that were let go from a lost node, without an answer, beside a second cluster. */
+  readonly moved: number;
   readonly reasons: ReadonlyMap<string, number>;
 }
 
@@ -45,7 +47,8 @@ export class BrokenError extends Error {
  *   theirs since the guard began to ask. Under `shutdown: Allow` the garbage collector may take it,
  *   unless the pod itself, or another that is Ready or within reach, has run during the whole review; or
  * - a member goes unjudged, though some guard has seen a quorum, unless it keeps its data, downtime is
- *   accepted, and it is the only member or has answered beside a second cluster; or
+ *   accepted, and it is the only member, or is beside a second cluster and has answered or can take its data from a
+ *   lost node; or
  * - a pod leaves a lost node, though all through the review another member has followed a leader, and has been
  *   within reach; or
  * - leadership is handed to a member whose disk has stalled since before the guard began to ask; or
@@ -84,6 +87,7 @@ class Simulation {
   #refusals = 0;
   #collected = 0;
   #freed = 0;
+  #moved = 0;
   /** Uids of the pods whose status has shown their container down at some time. */
   readonly #everDown = new Set<string | null>();
   /** When each pod was last let go whatever the ledger had; kept in runs with shutdowns. */
@@ -126,7 +130,7 @@ class Simulation {
     const permits = [...reasons.values()].reduce((sum, times) => sum + times, 0);
     const moves = [...this.#cluster.elections.values()].filter(({ by }) => by === 'guard');
     const { resumed, renewed } = this.#world;
-    const counts = { refusals: this.#refusals, collected: this.#collected, freed: this.#freed };
+    const counts = { refusals: this.#refusals, collected: this.#collected, freed: this.#freed, moved: this.#moved };
     return { ...counts, permits, handOffs: moves.length, resumed, renewed, reasons };
   }
 
@@ -240,10 +244,14 @@ class Simulation {
   }
 
   #risksOnlyDowntime({ ask, askedAt }: Permit): boolean {
-    const { acceptsDowntime, onEmptyDirs, secondCluster } = this.#world.surroundings;
-    const answersBesideOther = secondCluster === true && this.#cluster.getMember(ask.pod).activeAt >= askedAt;
-    const isCovered = this.#cluster.members.length === 1 || answersBesideOther;
-    return acceptsDowntime === true && onEmptyDirs !== true && isCovered;
+    const { acceptsDowntime, onEmptyDirs, onHostPaths, secondCluster } = this.#world.surroundings;
+    if (acceptsDowntime !== true || onEmptyDirs === true) return false;
+    if (this.#cluster.members.length === 1) return true;
+    if (secondCluster !== true) return false;
+    if (this.#cluster.getMember(ask.pod).activeAt >= askedAt) return true;
+    const movesWithData = this.#world.onLostNodes.has(ask.uid) && onHostPaths !== true;
+    if (movesWithData) this.#moved += 1;
+    return movesWithData;
   }
 
   #checkShutdown({ ask, reason }: Permit): void {

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { explore } from './explore.ts';
-import { severalClusters, type Setup } from './several-clusters.ts';
+import { severalClusters, type Setup, type State } from './several-clusters.ts';
 
 const LIMIT = 1_000;
 const ON_PVC = { kind: 'retained' } as const;
 
 test('under quorum: Warn, each pod that responds can be deleted as long as the first member responds', () => {
   const model = severalClusters({ quorum: 'Warn', data: ON_PVC }, (reason, [first]) => first === 'responds' && !reason);
-  expect(explore(model, LIMIT)).toMatchObject({ counterexample: null, states: 27 });
+  expect(explore(model, LIMIT)).toMatchObject({ counterexample: null, states: 64 });
 });
 
 test('under quorum: Enforce, no pod that responds can be deleted', () => {
@@ -21,5 +21,28 @@ test.each<Setup['data']>([
   { kind: 'lost', where: 'on a deleted PVC', viaClaimDeletion: true },
 ])('under quorum: Warn, no pod is deleted unverified if its data is %j', (data) => {
   const model = severalClusters({ quorum: 'Warn', data }, (reason) => reason === 'Unverifiable');
+  expect(explore(model, LIMIT).counterexample).toBeNull();
+});
+
+const STRANDED: Setup = { quorum: 'Warn', data: ON_PVC, areAllAlone: true, targets: 'onLostNode' };
+
+function isAllowedBesideTwoClusters(reason: string | null, state: State): boolean {
+  return reason !== null && state.filter((pod) => pod === 'responds').length === 2;
+}
+
+test('under quorum: Warn, a pod with a PVC can always leave a lost node', () => {
+  const model = severalClusters(STRANDED, (reason) => reason === null);
+  expect(explore(model, LIMIT)).toMatchObject({ counterexample: null, states: 64 });
+});
+
+test.each<[string, Partial<Setup>]>([
+  ['its data is on a hostPath', { data: { kind: 'retained', onHostPath: true } }],
+  ['its data is on an emptyDir', { data: { kind: 'lost', where: 'on an emptyDir' } }],
+  ['the place of its data is unknown', { data: { kind: 'unknown', why: 'a script may set it' } }],
+  ['it is a stand-in', { areStandIns: true }],
+  ['its node is Ready', { targets: 'unreachable' }],
+  ['the policy is quorum: Enforce', { quorum: 'Enforce' }],
+])('beside two clusters, a pod that does not respond stays if %s', (_, setup) => {
+  const model = severalClusters({ ...STRANDED, ...setup }, isAllowedBesideTwoClusters);
   expect(explore(model, LIMIT).counterexample).toBeNull();
 });

@@ -7,6 +7,7 @@ import {
   losesVolume,
   type RuleContext,
 } from '../rule-context.ts';
+import { canMoveFromLostNode } from '../lost-node.ts';
 import { findProofFailure, buildProofStep } from '../proof.ts';
 import {
   buildFailedProofAdvice,
@@ -89,21 +90,25 @@ function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): bo
 export const ownCluster: Rule = {
   id: 'own-cluster',
   reason: 'Unverifiable',
-  description: 'it answers as a member of one of several clusters, its data outlives it, and the policy is to warn',
+  description:
+    'the pods are in several clusters, and the policy is to warn; it answers and its data outlives it, or its node is lost and its data moves with it',
   applies: mayLeaveOneOfSeveralClusters,
   outcome: () => allow('Unverifiable', { reserve: 'ifPossible' }),
 };
 
 /**
  * It doesn't ask which cluster is the real one: both the larger one and the one on record may be empty. A pod whose
- * cluster has no quorum counts too, or the last pod of an unwanted cluster could never be deleted.
+ * cluster has no quorum counts too, or the last pod of an unwanted cluster could never be deleted. So does a pod
+ * on a lost node: the other clusters always name a leader, so the rule for lost nodes would never release it.
  */
 function mayLeaveOneOfSeveralClusters(context: RuleContext): boolean {
   const { guard, view, answer, situation } = context;
-  if (guard?.policy.quorum !== 'Warn' || answer?.kind !== 'status') return false;
+  if (guard?.policy.quorum !== 'Warn') return false;
   const hasSeveralClusters = view?.memberListState === 'conflicting' || answersForAnotherCluster(context);
   const isUndisturbed = situation.obstacle === null && situation.handOff.kind === 'not-attempted';
-  return hasSeveralClusters && situation.target.data.kind === 'retained' && isUndisturbed;
+  const keepsData =
+    answer?.kind === 'status' ? situation.target.data.kind === 'retained' : canMoveFromLostNode(context);
+  return [hasSeveralClusters, keepsData, isUndisturbed].every(Boolean);
 }
 
 export const noAgreedMemberList: Rule = {
