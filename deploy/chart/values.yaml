@@ -1,5 +1,8 @@
 # Made by `npm run chart` of scripts/chart/values.ts and of deploy/webhook.
 
+# `enforce` denies unsafe requests. `audit` allows them, reports what would be denied, and overrides every failure policy with `Ignore`. Read docs/audit-mode.md before you switch from `enforce` to `audit`.
+mode: enforce
+
 image:
   # The image repository, including its registry.
   repository: etcd-guard

@@ -4,6 +4,7 @@ import { format, resolveConfig } from 'prettier';
 import { stringify } from 'yaml';
 import packageJson from '../../package.json' with { type: 'json' };
 import { replaceBetween, renderTable } from '../monitoring/tables.ts';
+import { hideOverriddenParts } from './audit-mode.ts';
 import { merge } from './merge.ts';
 import { resolveValues, type ResolvedValue } from './places.ts';
 import { listComponents, readPurpose, renderSamples, type Objects } from './samples.ts';
@@ -60,7 +61,7 @@ function renderTemplates(
   values: readonly ResolvedValue[],
 ): ReadonlyMap<string, string> {
   const writer = new TemplateWriter(values);
-  const tree = merge(all);
+  const tree = merge(hideOverriddenParts(all));
   const files = new Map<string, string>();
   for (const part of tree.kind === 'map' ? tree.parts : []) {
     const [kind = ''] = part.key.split('/');

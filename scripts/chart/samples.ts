@@ -12,8 +12,8 @@ const OVERLAYS = ['cert-manager', 'legacy'];
 const NOT_IN_THE_CHART = ['secrets'];
 /** Others change what these add, and so come after them. */
 const APPLIED_FIRST = ['monitoring', 'match-conditions', 'deletion-protection'];
-/** They add to the conditions of others. */
-const APPLIED_LAST = ['etcd-only', 'fail-for-etcd'];
+/** They change the webhooks that others add. */
+const APPLIED_LAST = ['etcd-only', 'fail-for-etcd', 'audit-mode'];
 /** Components that can't be rendered without another one. */
 const REQUIRED_COMPONENTS: Readonly<Record<string, string>> = {
   'etcd-only': 'match-conditions',

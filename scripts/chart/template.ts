@@ -1,4 +1,5 @@
 import { stringify } from 'yaml';
+import { IS_AUDIT_MODE, isOmittedInAuditMode, isWebhookFailurePolicy } from './audit-mode.ts';
 import type { Condition } from './conditions.ts';
 import type { Node, Part } from './merge.ts';
 import {
@@ -39,6 +40,7 @@ const CONDITIONS_BY_COMPONENT: Readonly<Record<string, string>> = {
   'auto-protect-deletion-protection': '.Values.autoProtect.deletionProtection',
   'etcd-only': 'include "etcd-guard.etcdOnly" .',
   'fail-for-etcd': 'eq .Values.autoProtect.failurePolicy "FailForEtcd"',
+  'audit-mode': IS_AUDIT_MODE,
 };
 
 export function hasSwitch(component: string): boolean {
@@ -68,7 +70,11 @@ export class TemplateWriter {
   /** One object; its key is its kind and name. */
   writeObject({ key, when, node }: Part): string {
     const place = key.split('/');
-    const condition = joinConditions([CONDITIONS_BY_KIND[place[0] ?? ''] ?? null, when && formatExpression(when)]);
+    const condition = joinConditions([
+      CONDITIONS_BY_KIND[place[0] ?? ''] ?? null,
+      when && formatExpression(when),
+      isOmittedInAuditMode(place) ? `not (${IS_AUDIT_MODE})` : null,
+    ]);
     const lines = ['---', ...this.#writeInner(node, place, 0)];
     return `${[...wrapInCondition(condition, '', lines), ...this.#definitions.splice(0)].join('\n')}\n`;
   }
@@ -85,7 +91,10 @@ export class TemplateWriter {
       const added = isList ? undefined : this.#listAddedValues(place).find(({ field }) => field === part.key);
       if (added !== undefined) return this.#writeMergedField(part, below, { value: added.value.name, indent });
       const own = isList ? this.#writeElement(part.node, below, indent) : this.#writeField(part, below, indent);
-      return { condition: part.when && formatExpression(part.when), own };
+      return {
+        condition: part.when && formatExpression(part.when),
+        own: isWebhookFailurePolicy(below) ? failOpenInAuditMode(pad, own) : own,
+      };
     });
     const lines = written.flatMap(({ condition, own }, index) => {
       const isSame = (other: number): boolean => condition !== null && written[other]?.condition === condition;
@@ -270,6 +279,17 @@ function parenthesize(text: string): string {
 function wrapInCondition(condition: string | null, pad: string, lines: Lines): Lines {
   if (condition === null) return lines;
   return [`${pad}{{- if ${condition} }}`, ...lines, `${pad}{{- end }}`];
+}
+
+/** Writes a webhook's failurePolicy so that audit mode overrides whatever components and other values make of it. */
+function failOpenInAuditMode(pad: string, enforcing: Lines): Lines {
+  return [
+    `${pad}{{- if ${IS_AUDIT_MODE} }}`,
+    `${pad}failurePolicy: Ignore`,
+    `${pad}{{- else }}`,
+    ...enforcing,
+    `${pad}{{- end }}`,
+  ];
 }
 
 /** The first field of an element carries the dash, so it must be one that is always present. */

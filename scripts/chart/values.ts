@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { MODES } from '../../src/webhook/admission/mode.ts';
 
 /** As far as JSON Schema is used for values. */
 export interface Schema {
@@ -57,6 +58,13 @@ const IS_FAIL = 'eq .Values.autoProtect.failurePolicy "Fail"';
 
 /** Every value but the switches of components, in the order of values.yaml. */
 export const VALUES: readonly Value[] = [
+  {
+    name: 'mode',
+    description:
+      '`enforce` denies unsafe requests. `audit` allows them, reports what would be denied, and overrides every failure policy with `Ignore`. Read docs/audit-mode.md before you switch from `enforce` to `audit`.',
+    schema: { enum: MODES },
+    defaultValue: 'enforce',
+  },
   {
     name: 'image.repository',
     description: 'The image repository, including its registry.',

@@ -230,6 +230,18 @@ describe('the chart', () => {
     );
   });
 
+  test('with mode=audit renders the same as the component audit-mode', async () => {
+    const values = set(
+      ...switches.map((name) => [getSwitchName(name), true] as const),
+      ['autoProtect.failurePolicy', 'FailForEtcd'],
+      ['autoProtect.deletionProtection', true],
+      ['mode', 'audit'],
+    );
+    const names = [...DEFAULTS, ...switches, 'auto-protect-deletion-protection', 'fail-for-etcd', 'audit-mode'];
+    const inOrder = (await listComponents(ROOT)).filter((name) => names.includes(name));
+    expect(normalize(await renderChart({ values }))).toEqual(normalize(await renderWith(ROOT, kubectl, inOrder)));
+  });
+
   test.each([
     ['cert-manager', 'cert-manager'],
     ['secret', 'given-certificate'],

@@ -87,6 +87,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/access-components.test.ts': ['prometheus', 'openssl'],
   'test/integration/advice.test.ts': [...ETCD, 'login etcd'],
   'test/integration/alerts.test.ts': [...ETCD, 'prometheus', 'promtool'],
+  'test/integration/audit-manifests.test.ts': ['current kubectl', 'helm'],
   'test/integration/audit-queries.test.ts': ['helm', 'jq'],
   'test/integration/chart-values.test.ts': ['helm', 'history'],
   'test/integration/cluster.test.ts': ETCD,

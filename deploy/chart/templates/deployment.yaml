@@ -141,6 +141,9 @@ spec:
             {{- if .Values.roleFloor.enabled }}
             - --role-labels
             {{- end }}
+            {{- if eq .Values.mode "audit" }}
+            - --mode=audit
+            {{- end }}
             {{- with .Values.extraArgs }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

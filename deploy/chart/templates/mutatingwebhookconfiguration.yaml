@@ -23,7 +23,11 @@ webhooks:
         path: /mutate
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
     failurePolicy: Ignore
+    {{- else }}
+    failurePolicy: Ignore
+    {{- end }}
     matchPolicy: Equivalent
     namespaceSelector:
       matchExpressions:

@@ -1,5 +1,5 @@
 {{- /* Made by `npm run chart` of deploy/webhook: change that. */}}
-{{- if .Values.autoProtect.deletionProtection }}
+{{- if and .Values.autoProtect.deletionProtection (not (eq .Values.mode "audit")) }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -143,6 +143,7 @@ spec:
     apiVersion: etcd-guard.io/v1alpha1
     kind: EtcdGuard
   validations:
+    {{- if not (eq .Values.mode "audit") }}
     - expression: request.kind.kind != 'Namespace'
       messageExpression: "'This namespace has the data of ' + variables.cluster + ', which has deletion protection. To delete the data, first ' + variables.lift"
       reason: Forbidden
@@ -152,6 +153,18 @@ spec:
     - expression: "!variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() || variables.isNamespaceTerminating || variables.hasBreakGlass || !variables.isKeptFromCollector && (variables.target.?status.?phase.orValue('') == 'Lost' || has(variables.guard.status.leader) && variables.isReviewed)"
       messageExpression: '''This PVC has data of '' + variables.cluster + '', which has deletion protection, and '' + (!has(variables.guard.status.leader) ? ''is stopped or has no leader. '' : variables.isKeptFromCollector ? ''its member is not known to be removed from etcd. '' : ''its namespace lacks the label by which etcd-guard is asked. '') + (request.userInfo.username.contains(''argocd'') ? ''To start etcd on it again, sync once without pruning: Argo CD applies nothing while a prune is refused. '' : '''') + (variables.isGarbageCollector && has(variables.target.metadata.ownerReferences) ? ''To keep the PVC, remove its owner reference: kubectl patch '' + variables.claim + '' --type=merge -p \''{"metadata":{"ownerReferences":null}}\'' ; to'' : ''To'') + '' delete only this PVC, and lose its data: kubectl annotate --overwrite '' + variables.claim + '' etcd-guard.io/break-glass="REASON"'' + (''etcd-guard.io/break-glass-until'' in variables.annotations ? '' etcd-guard.io/break-glass-until-'' : '''') + '' ; to delete all data, first '' + variables.lift'
       reason: Forbidden
+    {{- end }}
+    {{- if eq .Values.mode "audit" }}
+    - expression: request.kind.kind != 'Namespace'
+      messageExpression: "'etcd-guard (audit mode) would deny this request (DeletionProtected): this namespace has the data of ' + variables.cluster + '.'"
+      reason: Forbidden
+    - expression: variables.target.metadata.uid != variables.guard.metadata.uid || variables.isNamespaceTerminating || variables.isGarbageCollector && variables.target.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'PersistentVolumeClaim') || request.userInfo.username == 'system:serviceaccount:etcd-guard:etcd-guard'
+      messageExpression: "'etcd-guard (audit mode) would deny this request (DeletionProtected): this EtcdGuard records the PVCs of ' + variables.cluster + '.'"
+      reason: Forbidden
+    - expression: "!variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() || variables.isNamespaceTerminating || variables.hasBreakGlass || !variables.isKeptFromCollector && (variables.target.?status.?phase.orValue('') == 'Lost' || has(variables.guard.status.leader) && variables.isReviewed)"
+      messageExpression: "'etcd-guard (audit mode) would deny this request (DeletionProtected): this PVC has data of ' + variables.cluster + '.'"
+      reason: Forbidden
+    {{- end }}
   variables:
     - name: target
       expression: dyn(oldObject)
@@ -274,7 +287,11 @@ metadata:
     {{- . | nindent 4 }}
   {{- end }}
 spec:
+  {{- if eq .Values.mode "audit" }}
+  failurePolicy: Ignore
+  {{- else }}
   failurePolicy: Fail
+  {{- end }}
   matchConditions:
     - name: not-terminating
       expression: '!has(oldObject.metadata.deletionTimestamp)'
@@ -303,10 +320,18 @@ spec:
           - pods
         scope: Namespaced
   validations:
+    {{- if not (eq .Values.mode "audit") }}
     - expression: has(namespaceObject.metadata.deletionTimestamp) || variables.reason.matches('\\S') && (!('etcd-guard.io/break-glass-until' in variables.annotations) || variables.until.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?([Zz]|[+-][0-9]{2}:[0-9]{2})$'))
       message: 'The pod is labelled etcd-guard.io/role: leader. Next: move leadership first and wait until the label has followed, or delete a follower.'
       messageExpression: 'oldObject.metadata.name + '' is labelled etcd-guard.io/role: leader. Next: move leadership first and wait until the label has followed, or delete a follower. Override (writes may stall), then delete it again: kubectl annotate pod '' + oldObject.metadata.name + '' -n '' + oldObject.metadata.namespace + '' etcd-guard.io/break-glass="REASON"'''
       reason: Forbidden
+    {{- end }}
+    {{- if eq .Values.mode "audit" }}
+    - expression: has(namespaceObject.metadata.deletionTimestamp) || variables.reason.matches('\\S') && (!('etcd-guard.io/break-glass-until' in variables.annotations) || variables.until.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?([Zz]|[+-][0-9]{2}:[0-9]{2})$'))
+      message: 'etcd-guard (audit mode) would deny this request (LeaderProtected): the pod is labelled etcd-guard.io/role: leader.'
+      messageExpression: "'etcd-guard (audit mode) would deny this request (LeaderProtected): ' + oldObject.metadata.name + ' is labelled etcd-guard.io/role: leader.'"
+      reason: Forbidden
+    {{- end }}
   variables:
     - name: annotations
       expression: 'has(oldObject.metadata.annotations) ? oldObject.metadata.annotations : {}'

@@ -1,5 +1,5 @@
 {{- /* Made by `npm run chart` of deploy/webhook: change that. */}}
-{{- if .Values.autoProtect.deletionProtection }}
+{{- if and .Values.autoProtect.deletionProtection (not (eq .Values.mode "audit")) }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -37,7 +37,13 @@ spec:
     selector: {}
   policyName: deletion-protection.etcd-guard.io
   validationActions:
+    {{- if not (eq .Values.mode "audit") }}
     - Deny
+    {{- end }}
+    {{- if eq .Values.mode "audit" }}
+    - Warn
+    - Audit
+    {{- end }}
 {{- end }}
 {{- if .Values.autoProtect.enabled }}
 ---
@@ -88,5 +94,11 @@ metadata:
 spec:
   policyName: leader-floor.etcd-guard.io
   validationActions:
+    {{- if not (eq .Values.mode "audit") }}
     - Deny
+    {{- end }}
+    {{- if eq .Values.mode "audit" }}
+    - Warn
+    - Audit
+    {{- end }}
 {{- end }}

@@ -22,7 +22,11 @@ webhooks:
         path: /validate
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
+    failurePolicy: Ignore
+    {{- else }}
     failurePolicy: {{ .Values.webhook.failurePolicy }}
+    {{- end }}
     {{- if or (include "etcd-guard.matchConditions" .) .Values.hibernation.enabled (include "etcd-guard.etcdOnly" .) (eq .Values.autoProtect.failurePolicy "FailForEtcd") }}
     matchConditions:
       - name: not-terminating-already
@@ -83,7 +87,11 @@ webhooks:
         path: /statefulsets
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
     failurePolicy: Ignore
+    {{- else }}
+    failurePolicy: Ignore
+    {{- end }}
     {{- if or (include "etcd-guard.matchConditions" .) .Values.hibernation.enabled (include "etcd-guard.etcdOnly" .) (eq .Values.autoProtect.failurePolicy "FailForEtcd") }}
     matchConditions:
       - name: takes-pods
@@ -133,10 +141,14 @@ webhooks:
         path: /claims
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
+    failurePolicy: Ignore
+    {{- else }}
     {{- if eq .Values.autoProtect.failurePolicy "FailForEtcd" }}
     failurePolicy: {{ .Values.webhook.failurePolicy }}
     {{- else }}
     failurePolicy: {{ eq .Values.autoProtect.failurePolicy "Fail" | ternary .Values.webhook.failurePolicy "Ignore" }}
+    {{- end }}
     {{- end }}
     {{- if eq .Values.autoProtect.failurePolicy "FailForEtcd" }}
     matchConditions:
@@ -173,7 +185,11 @@ webhooks:
         path: /advice
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
     failurePolicy: Ignore
+    {{- else }}
+    failurePolicy: Ignore
+    {{- end }}
     matchPolicy: Equivalent
     rules:
       - apiGroups:
@@ -199,10 +215,14 @@ webhooks:
         path: /validate
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
+    failurePolicy: Ignore
+    {{- else }}
     {{- if eq .Values.autoProtect.failurePolicy "FailForEtcd" }}
     failurePolicy: Fail
     {{- else }}
     failurePolicy: {{ eq .Values.autoProtect.failurePolicy "Fail" | ternary "Fail" "Ignore" }}
+    {{- end }}
     {{- end }}
     {{- if or (include "etcd-guard.matchConditions" .) .Values.hibernation.enabled (include "etcd-guard.etcdOnly" .) (eq .Values.autoProtect.failurePolicy "FailForEtcd") }}
     matchConditions:
@@ -265,7 +285,11 @@ webhooks:
         path: /statefulsets
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
     failurePolicy: Ignore
+    {{- else }}
+    failurePolicy: Ignore
+    {{- end }}
     {{- if or (include "etcd-guard.matchConditions" .) .Values.hibernation.enabled (include "etcd-guard.etcdOnly" .) (eq .Values.autoProtect.failurePolicy "FailForEtcd") }}
     matchConditions:
       - name: takes-pods
@@ -318,10 +342,14 @@ webhooks:
         path: /claims
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
+    failurePolicy: Ignore
+    {{- else }}
     {{- if eq .Values.autoProtect.failurePolicy "FailForEtcd" }}
     failurePolicy: Fail
     {{- else }}
     failurePolicy: {{ eq .Values.autoProtect.failurePolicy "Fail" | ternary "Fail" "Ignore" }}
+    {{- end }}
     {{- end }}
     {{- if eq .Values.autoProtect.failurePolicy "FailForEtcd" }}
     matchConditions:
@@ -362,7 +390,11 @@ webhooks:
         path: /validate
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
     failurePolicy: Ignore
+    {{- else }}
+    failurePolicy: Ignore
+    {{- end }}
     matchPolicy: Equivalent
     namespaceSelector:
       matchExpressions:
@@ -395,7 +427,11 @@ webhooks:
         path: /validate
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
+    failurePolicy: Ignore
+    {{- else }}
     failurePolicy: {{ .Values.webhook.failurePolicy }}
+    {{- end }}
     matchConditions:
       - name: may-end-or-restart
         expression: "(has(request.subResource) && request.subResource == 'resize') || (has(object.spec.activeDeadlineSeconds) ? object.spec.activeDeadlineSeconds : -1) != (has(oldObject.spec.activeDeadlineSeconds) ? oldObject.spec.activeDeadlineSeconds : -1) || object.spec.containers.map(c, c.image) != oldObject.spec.containers.map(c, c.image) || (has(object.spec.initContainers) && has(oldObject.spec.initContainers) && object.spec.initContainers.map(c, c.image) != oldObject.spec.initContainers.map(c, c.image))"
@@ -430,7 +466,11 @@ webhooks:
         path: /validate
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
+    failurePolicy: Ignore
+    {{- else }}
     failurePolicy: {{ eq .Values.autoProtect.failurePolicy "Fail" | ternary "Fail" "Ignore" }}
+    {{- end }}
     matchConditions:
       - name: may-end-or-restart
         expression: "(has(request.subResource) && request.subResource == 'resize') || (has(object.spec.activeDeadlineSeconds) ? object.spec.activeDeadlineSeconds : -1) != (has(oldObject.spec.activeDeadlineSeconds) ? oldObject.spec.activeDeadlineSeconds : -1) || object.spec.containers.map(c, c.image) != oldObject.spec.containers.map(c, c.image) || (has(object.spec.initContainers) && has(oldObject.spec.initContainers) && object.spec.initContainers.map(c, c.image) != oldObject.spec.initContainers.map(c, c.image))"
@@ -470,7 +510,11 @@ webhooks:
         path: /validate
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
     failurePolicy: Ignore
+    {{- else }}
+    failurePolicy: Ignore
+    {{- end }}
     matchConditions:
       - name: not-terminating-already
         expression: request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp)
@@ -528,7 +572,11 @@ webhooks:
         path: /claims
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
     failurePolicy: Ignore
+    {{- else }}
+    failurePolicy: Ignore
+    {{- end }}
     matchConditions:
       - name: need-not-wait-for-guard
         expression: "!(oldObject.metadata.name.contains('etcd') && !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) && !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels && oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') && !(has(request.userInfo.username) && request.userInfo.username == 'system:serviceaccount:kube-system:namespace-controller'))"
@@ -565,7 +613,11 @@ webhooks:
         path: /validate
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
     failurePolicy: Ignore
+    {{- else }}
+    failurePolicy: Ignore
+    {{- end }}
     matchConditions:
       - name: not-terminating-already
         expression: request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp)
@@ -622,7 +674,11 @@ webhooks:
         path: /claims
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
     failurePolicy: Ignore
+    {{- else }}
+    failurePolicy: Ignore
+    {{- end }}
     matchConditions:
       - name: need-not-wait-for-guard
         expression: "!(oldObject.metadata.name.contains('etcd') && !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) && !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels && oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') && !(has(request.userInfo.username) && request.userInfo.username == 'system:serviceaccount:kube-system:namespace-controller'))"
@@ -671,7 +727,11 @@ webhooks:
         path: /lock
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
+    failurePolicy: Ignore
+    {{- else }}
     failurePolicy: Fail
+    {{- end }}
     {{- if or (include "etcd-guard.matchConditions" .) (include "etcd-guard.etcdOnly" .) }}
     matchConditions:
       - name: last-delete
@@ -766,7 +826,11 @@ webhooks:
         path: /lock
         port: 443
       {{- include "etcd-guard.caBundle" . | nindent 6 }}
+    {{- if eq .Values.mode "audit" }}
     failurePolicy: Ignore
+    {{- else }}
+    failurePolicy: Ignore
+    {{- end }}
     matchPolicy: Equivalent
     namespaceSelector:
       matchExpressions:

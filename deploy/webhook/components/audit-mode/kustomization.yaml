@@ -1,0 +1,59 @@
+# etcd-guard allows every request, and only reports what it would deny (docs/audit-mode.md).
+#
+# It changes what the other components have added: list it last. A kustomization's own patches run after its components,
+# so if yours set args, failurePolicy or validationActions, list it in a second kustomization on top of yours.
+#
+# A target that matches nothing is skipped, so it needs no other component.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+patches:
+  - path: deployment.yaml
+    target:
+      kind: Deployment
+      name: etcd-guard
+  # The policies named auto-protect-* restrict etcd-guard's own account, and keep denying.
+  - target:
+      kind: ValidatingAdmissionPolicy
+      name: (deletion-protection|leader-floor)\.etcd-guard\.io
+    patch: |-
+      - op: replace
+        path: /spec/failurePolicy
+        value: Ignore
+  - target:
+      kind: ValidatingAdmissionPolicyBinding
+      name: (deletion-protection|leader-floor)\.etcd-guard\.io
+    patch: |-
+      - op: replace
+        path: /spec/validationActions
+        value: [Warn, Audit]
+  - path: deletion-protection-messages.yaml
+    target:
+      kind: ValidatingAdmissionPolicy
+      name: deletion-protection\.etcd-guard\.io
+  - path: leader-floor-messages.yaml
+    target:
+      kind: ValidatingAdmissionPolicy
+      name: leader-floor\.etcd-guard\.io
+  # This copy of deletion protection exists only to fail closed. The target selects the policy and its binding.
+  - target:
+      name: deletion-protection-or-missing-crd\.etcd-guard\.io
+    patch: |-
+      $patch: delete
+      apiVersion: admissionregistration.k8s.io/v1
+      kind: ValidatingAdmissionPolicy
+      metadata:
+        name: deletion-protection-or-missing-crd.etcd-guard.io
+# Unlike a patch, a replacement reaches every webhook without naming it. Its value has to come from an object, so it is
+# taken from a webhook that always fails open.
+replacements:
+  - source:
+      kind: ValidatingWebhookConfiguration
+      name: etcd-guard
+      fieldPath: webhooks.[name=advice.etcd-guard.io].failurePolicy
+    targets:
+      - select: { kind: ValidatingWebhookConfiguration, name: etcd-guard }
+        fieldPaths: [webhooks.*.failurePolicy]
+      - select: { kind: ValidatingWebhookConfiguration, name: etcd-guard-locks }
+        fieldPaths: [webhooks.*.failurePolicy]
+      - select: { kind: MutatingWebhookConfiguration, name: etcd-guard-injection }
+        fieldPaths: [webhooks.*.failurePolicy]

@@ -1,0 +1,40 @@
+import type { Sample } from './conditions.ts';
+import type { Place } from './places.ts';
+import type { Objects } from './samples.ts';
+
+/*
+ * The chart takes audit mode from its component like any other, with two exceptions: the webhooks' failure policies, and
+ * the objects that the component removes. Both would need a condition "with that component and not in audit mode",
+ * which findCondition can't express. So the samples don't show them, and the templates override them.
+ */
+
+export const IS_AUDIT_MODE = 'eq .Values.mode "audit"';
+
+const AUDIT_MODE = 'audit-mode';
+const OMITTED_NAME = 'deletion-protection-or-missing-crd.etcd-guard.io';
+
+export function isOmittedInAuditMode([, name]: Place): boolean {
+  return name === OMITTED_NAME;
+}
+
+export function isWebhookFailurePolicy([kind = '', , list, , field]: Place): boolean {
+  return isWebhookConfiguration(kind) && list === 'webhooks' && field === 'failurePolicy';
+}
+
+function isWebhookConfiguration(kind: string): boolean {
+  return kind.endsWith('WebhookConfiguration');
+}
+
+/** Gives each sample in audit mode the webhooks and the omitted objects of the same sample without audit mode. */
+export function hideOverriddenParts(samples: readonly Sample<Objects>[]): readonly Sample<Objects>[] {
+  return samples.map(({ on, value }) => {
+    if (!on.has(AUDIT_MODE)) return { on, value };
+    const others = [...on].filter((name) => name !== AUDIT_MODE);
+    const enforcing = samples.find((one) => one.on.size === others.length && others.every((name) => one.on.has(name)));
+    if (enforcing === undefined) throw new Error(`no sample has only: ${others.join(', ')}`);
+    const overridden = Object.entries(enforcing.value).filter(
+      ([key, { kind }]) => isWebhookConfiguration(kind) || isOmittedInAuditMode(key.split('/')),
+    );
+    return { on, value: { ...value, ...Object.fromEntries(overridden) } };
+  });
+}
