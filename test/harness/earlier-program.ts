@@ -27,8 +27,11 @@ export const FIRST_DELETION_PROTECTION = '0ca4c8f9849a2017a090177d078567cc699e9c
 /** The release 0.3.1, the last of version 0.3. */
 export const LAST_OF_0_3 = '588dd2cc2d0e341326ea708e51a1c604d6e62796';
 
-/** The latest release, 0.4.0. scripts/e2e-release.sh reads this line, and upgrades from it. */
-export const LATEST_RELEASE = '8cc8f944e27c352fb1edc1222daf52a5c7358d82';
+/** The release 0.4.0. */
+export const FIRST_OF_0_4 = '8cc8f944e27c352fb1edc1222daf52a5c7358d82';
+
+/** The latest release, 0.4.1. scripts/e2e-release.sh reads this line, and upgrades from it. */
+export const LATEST_RELEASE = 'a20b71ef04bbce9d6bcfb0713c64ced8e3530b3d';
 
 /** main.js of an earlier revision, built as that one builds itself, with the packages of today. */
 export async function buildEarlierProgram(revision: string): Promise<string> {

@@ -197,9 +197,7 @@ test("the latest release's defaults, which --reuse-values keeps, render the same
   onTestFinished(() => chart.remove());
   await cp(join(ROOT, CHART), chart.path, { recursive: true });
   await writeFile(join(chart.path, 'values.yaml'), await readEarlierFile(`${CHART}/values.yaml`, LATEST_RELEASE));
-  // The only default that has changed since that release.
-  const changed = { topologySpreadConstraints: [] };
-  for (const values of [changed, { ...changed, hostNetwork: { enabled: true } }]) {
+  for (const values of [{}, { hostNetwork: { enabled: true } }, { mode: 'audit' }]) {
     expect(await render(values, chart.path)).toEqual(await render(values));
   }
 });

@@ -6,6 +6,7 @@ import {
   readEarlierFile,
   FIRST_CHART,
   FIRST_DELETION_PROTECTION,
+  FIRST_OF_0_4,
   LAST_OF_0_1,
   LAST_OF_0_3,
   LATEST_RELEASE,
@@ -16,7 +17,8 @@ const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
 /** What docs/upgrading.md calls each released revision. */
 const VERSIONS = {
-  [LATEST_RELEASE]: '0.4.0',
+  [LATEST_RELEASE]: '0.4.1',
+  [FIRST_OF_0_4]: '0.4.0',
   [LAST_OF_0_3]: '0.3.1',
   [FIRST_DELETION_PROTECTION]: '0.3.0',
   [BEFORE_FAIL_FOR_ETCD]: '0.2',
@@ -46,7 +48,8 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 
 test.each([
   [LATEST_RELEASE, null],
-  [LAST_OF_0_3, LATEST_RELEASE],
+  [FIRST_OF_0_4, LATEST_RELEASE],
+  [LAST_OF_0_3, FIRST_OF_0_4],
   [FIRST_DELETION_PROTECTION, LAST_OF_0_3],
   [BEFORE_FAIL_FOR_ETCD, FIRST_DELETION_PROTECTION],
   [LAST_OF_0_1, BEFORE_FAIL_FOR_ETCD],
@@ -57,6 +60,6 @@ test.each([
   );
   const fields = lists.flat();
   // Each release up to 0.3.1 has added fields. Later ones need not.
-  expect(fields.length > 0 || newer === null || newer === LATEST_RELEASE).toBe(true);
+  expect(fields.length > 0 || newer === null || newer === LATEST_RELEASE || newer === FIRST_OF_0_4).toBe(true);
   expect(fields.filter((field) => !readParagraph(older).includes(`\`${field}\``))).toEqual([]);
 });
