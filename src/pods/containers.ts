@@ -40,3 +40,8 @@ export function mayHideOptions(container: Container): boolean {
   const [program = 'etcd'] = getCommandLine(container);
   return (container.envFrom ?? []).length > 0 || !/(^|\/)etcd$/.test(program);
 }
+
+/** True if a script may leave the container's working directory. A command substitution has its own. */
+export function mayChangeDirectory(container: Container): boolean {
+  return getCommandLine(container).some((word) => /(^|[\s;&|]|(?<!\$)\()(cd|pushd)([\s;&]|$)/.test(word));
+}

@@ -16,20 +16,28 @@ export interface OptionLookup {
 /** The prefix of the environment variables that etcd or etcdctl reads. */
 type VariablePrefix = 'ETCD' | 'ETCDCTL';
 
-/** Looks up options such as `data-dir` as etcd does: first on the command line, then in the environment. */
+/**
+ * Looks up options as etcd does: first on the command line, then in the environment. In a script it takes the last
+ * mention, which is a good guess. The location of the data must be certain, so it comes from `getEtcdPaths`.
+ */
 export function getEtcdOptions(container: Container, pod: Pod, variablePrefix: VariablePrefix = 'ETCD'): OptionLookup {
   const environment = buildEnvironment(container, pod);
-  const toVariableName = (name: string): string => `${variablePrefix}_${name.toUpperCase().replaceAll('-', '_')}`;
   const words = getCommandLine(container).map((word) => environment.expand(word));
   return {
     getValue(name) {
       const flag = findFlag(words, name);
       if (flag !== null) return flag;
-      const variable = toVariableName(name);
+      const variable = toVariableName(name, variablePrefix);
       return findInScript(words, { name, variable }, environment) ?? nonEmpty(environment.value(variable));
     },
-    isOn: (name) => isSwitchedOn(words.join('\n'), { name, variable: toVariableName(name) }, environment),
+    isOn: (name) =>
+      isSwitchedOn(words.join('\n'), { name, variable: toVariableName(name, variablePrefix) }, environment),
   };
+}
+
+/** Returns the environment variable for an option: ETCD_DATA_DIR for `data-dir`. */
+export function toVariableName(name: string, prefix: VariablePrefix = 'ETCD'): string {
+  return `${prefix}_${name.toUpperCase().replaceAll('-', '_')}`;
 }
 
 /** The flag name and the environment variable of one option. */
@@ -81,8 +89,10 @@ function findInScript(
 export const UNKNOWN_VALUE = '\0';
 
 /** The environment variables of a container. */
-interface ContainerVariables {
+export interface ContainerVariables {
   value(name: string): string | undefined;
+  /** Returns what a shell finds in the variable when it starts, or undefined if nothing in the pod can set it. */
+  readonly readInShell: (name: string) => string | undefined;
   /** Replaces `$(NAME)`, as the kubelet does in commands and variables. */
   expand(text: string): string;
   /** Replaces `$NAME` and `${NAME}`, as a shell does. */
@@ -96,7 +106,7 @@ const MAX_EXPANDED_LENGTH = 65_536;
  * Creates a function that passes values through until their total length exceeds MAX_EXPANDED_LENGTH. From then on it
  * returns UNKNOWN_VALUE.
  */
-function createExpansionLimiter(): (value: string) => string {
+export function createExpansionLimiter(): (value: string) => string {
   let remaining = MAX_EXPANDED_LENGTH;
   return (value) => {
     remaining -= value.length;
@@ -104,7 +114,10 @@ function createExpansionLimiter(): (value: string) => string {
   };
 }
 
-function buildEnvironment(container: Container, pod: Pod): ContainerVariables {
+/** The variables that a shell, the container runtime or the kubelet sets. */
+const PREDEFINED_VARIABLES = /^(HOSTNAME|HOME|PATH|PWD|OLDPWD|USER|UID|PPID|RANDOM|BASH\w*|\w+_SERVICE_(HOST|PORT))$/;
+
+export function buildEnvironment(container: Container, pod: Pod): ContainerVariables {
   const values = new Map<string, string>();
   // An envFrom source may define any variable.
   const fallback = (container.envFrom ?? []).length > 0 ? UNKNOWN_VALUE : undefined;
@@ -122,6 +135,10 @@ function buildEnvironment(container: Container, pod: Pod): ContainerVariables {
     values.get(name) ?? (name === 'HOSTNAME' ? getHostname(pod) : UNKNOWN_VALUE);
   return {
     value: (name) => values.get(name),
+    readInShell: (name) => {
+      const mayBeInSource = (container.envFrom ?? []).some(({ prefix = '' }) => name.startsWith(prefix));
+      return values.has(name) || mayBeInSource || PREDEFINED_VARIABLES.test(name) ? getShellValue(name) : undefined;
+    },
     expand,
     // The result of a command substitution or of `${NAME:-default}` is unknown.
     expandShell: (text) => {

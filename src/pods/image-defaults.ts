@@ -1,4 +1,5 @@
 import type { Container } from '../objects/pod.ts';
+import { mayChangeDirectory } from './containers.ts';
 
 /** The defaults of an etcd image, which apply unless the pod overrides them. Null means unknown. */
 export interface ImageDefaults {
@@ -21,11 +22,10 @@ const BITNAMI_DEFAULTS: ImageDefaults = {
 const OFFICIAL_IMAGE = /(^|\/)([\w-]*(coreos|etcd-development)-)?etcd$/;
 
 /** Returns the image's defaults, judging by its name and tag, which mirrors preserve. */
-export function getImageDefaults({ image = '', command = [], args = [] }: Container): ImageDefaults {
+export function getImageDefaults(container: Container): ImageDefaults {
+  const { image = '', command = [] } = container;
   const { repository, tag } = parseImage(image);
-  const words = [...command, ...args];
-  // A script that calls `cd` may leave the image's working directory.
-  if (words.some((word) => /(^|[\s;&])cd\s/.test(word))) return UNKNOWN_DEFAULTS;
+  if (mayChangeDirectory(container)) return UNKNOWN_DEFAULTS;
   if (isBitnami(repository, tag)) return command.length === 0 ? BITNAMI_DEFAULTS : UNKNOWN_DEFAULTS;
   return OFFICIAL_IMAGE.test(repository) ? { workingDir: getWorkingDir(tag), dataDir: null } : UNKNOWN_DEFAULTS;
 }

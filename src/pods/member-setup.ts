@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import type { Container, Pod } from '../objects/pod.ts';
 import { getLongRunningContainers } from './containers.ts';
 import { getEtcdOptions } from './etcd-options.ts';
+import { getEtcdPaths } from './etcd-paths.ts';
 import { getEtcdctlOptions } from './etcdctl-options.ts';
 import { getImageDefaults } from './image-defaults.ts';
 import { getRejoinRequirements } from './rejoin.ts';
@@ -22,8 +23,9 @@ export function listMemberSetups(pod: Pod) {
 function getMemberSetup(container: Container, pod: Pod) {
   const etcdOptions = getEtcdOptions(container, pod);
   const mounts = getMounts(container, pod);
-  const dataDir = etcdOptions.getValue('data-dir') ?? getImageDefaults(container).dataDir ?? '.';
-  const walDir = etcdOptions.getValue('wal-dir') ?? posix.join(dataDir, 'member/wal');
+  const paths = getEtcdPaths(container, pod);
+  const dataDir = paths.dataDir ?? getImageDefaults(container).dataDir ?? '.';
+  const walDir = paths.walDir ?? posix.join(dataDir, 'member/wal');
   const claims = [posix.join(dataDir, 'member/snap'), walDir].map(
     (path) => findContainingMount(path, mounts)?.volume.definition.persistentVolumeClaim?.claimName,
   );

@@ -1,8 +1,9 @@
 import type { Metadata } from '../objects/metadata.ts';
 import { parsePod, type Container, type ContainerStatus, type Pod } from '../objects/pod.ts';
 import { nonEmpty, toStringMap } from '../text/json.ts';
-import { getLongRunningContainers, listContainerStatuses, mayHideOptions } from './containers.ts';
+import { getLongRunningContainers, listContainerStatuses, mayChangeDirectory, mayHideOptions } from './containers.ts';
 import { getEtcdOptions } from './etcd-options.ts';
+import { getEtcdPaths } from './etcd-paths.ts';
 import { getImageDefaults } from './image-defaults.ts';
 import { hasSignOfEtcd } from './signs.ts';
 import { getMounts, type Mount } from './volumes.ts';
@@ -25,7 +26,7 @@ export interface EtcdOptions {
   readonly dataDir: string | null;
   readonly walDir: string | null;
   readonly configFile: string | null;
-  /** The base directory of relative paths. Null if the pod sets none and the image's default is unknown. */
+  /** The base directory of relative paths. Null if it is unknown. */
   readonly workingDir: string | null;
 }
 
@@ -111,6 +112,7 @@ function findController({ ownerReferences = [] }: Metadata): PodSnapshot['owner'
 
 export function toContainerSnapshot(container: Container, pod: Pod): ContainerSnapshot {
   const { getValue: getOption } = getEtcdOptions(container, pod);
+  const { dataDir, walDir, configFile } = getEtcdPaths(container, pod);
   const imageDefaults = getImageDefaults(container);
   return {
     name: container.name,
@@ -119,10 +121,10 @@ export function toContainerSnapshot(container: Container, pod: Pod): ContainerSn
     mayHideOptions: mayHideOptions(container),
     etcd: {
       listenClientUrls: getOption('listen-client-urls'),
-      dataDir: getOption('data-dir') ?? imageDefaults.dataDir,
-      walDir: getOption('wal-dir'),
-      configFile: getOption('config-file'),
-      workingDir: nonEmpty(container.workingDir) ?? imageDefaults.workingDir,
+      dataDir: dataDir ?? imageDefaults.dataDir,
+      walDir,
+      configFile,
+      workingDir: mayChangeDirectory(container) ? null : (nonEmpty(container.workingDir) ?? imageDefaults.workingDir),
     },
     mounts: getMounts(container, pod),
   };

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { explainQuorum } from '../../src/cli/check/check.ts';
 import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.ts';
+import { parsePod, type EnvVar } from '../../src/objects/pod.ts';
 import { buildDeletion, reviewPod } from '../kubernetes/guards/reviewing.ts';
 import {
   bringOthersBack,
@@ -15,6 +16,7 @@ import {
   mountsTmp,
   outlivesPod,
   PLAIN,
+  usesVariable,
   type Installation,
 } from './installations.ts';
 import { claimReserved, edit, guard, PVC, reserved, warn, type Step } from './steps.ts';
@@ -50,7 +52,19 @@ function isMisleading(it: Installation): boolean {
   return isUnresolved(it) && it.workingDir && it.walOnEmptyDir && it.areConfigMapsGone;
 }
 
+/** True if only running the script, or reading `envFrom`, would show the value of its variable. */
+function isVariableHidden({ variable, password, decoy, source, areConfigMapsGone }: Installation): boolean {
+  const hasUnreadSource = password !== null || (decoy !== null && areConfigMapsGone && source === 'script');
+  return ['branch', 'secret', 'sourced'].includes(variable) || (variable === 'default' && hasUnreadSource);
+}
+
 function isDirectoryHidden(it: Installation): boolean {
+  if (usesVariable(it)) return isVariableHidden(it) || areOptionsHidden(it);
+  if (it.source === 'computedDirectory') return true;
+  return isPlainDirectoryHidden(it);
+}
+
+function isPlainDirectoryHidden(it: Installation): boolean {
   if (isUnresolved(it)) return !it.workingDir || hasDoubtfulEnvFrom(it);
   if (it.source === 'image') return it.password !== null || it.image !== PLAIN.image;
   return areOptionsHidden(it) || (['envFrom', 'prefix'].includes(it.source) && it.password === 'last');
@@ -159,8 +173,8 @@ test.each<[string, Partial<Installation>, ...Step[]]>([
   ['allow', BY_WORKING_DIR],
   ['allow', { ...BY_WORKING_DIR, accident: 'lostNode' }],
   ['allow', { ...BY_WORKING_DIR, accident: 'outOfService' }],
-  ['allow', BY_WORKING_DIR, startBy('exec etcd --wal-dir "$wal"')],
-  ['allow', BY_WORKING_DIR, startBy('exec etcd --config-file "/options/$name.yaml"')],
+  ['deny', BY_WORKING_DIR, startBy('exec etcd --wal-dir "$wal"')],
+  ['deny', BY_WORKING_DIR, startBy('exec etcd --config-file "/options/$name.yaml"')],
   ['allow', BY_WORKING_DIR, startBy('dir=/data/db\n# dir=/tmp/db\nexec etcd --data-dir "$dir"')],
   ['deny', { ...BY_WORKING_DIR, workingDir: false }],
   ['deny', { ...BY_WORKING_DIR, accident: 'sidecarsCrash', backup: true }],
@@ -192,6 +206,53 @@ test.each<[string, Partial<Installation>, ...Step[]]>([
   ['deny', { portOn: null, backup: true, source: 'launcher', accident: 'sidecarsCrash' }],
 ])('the verdict is %s for %j', async (kind, traits, ...steps) => {
   expect(await deleteTarget({ ...PLAIN, ...traits }, ...steps)).toMatchObject({ kind });
+});
+
+/** The pod's `workingDir` is on its PVC, so etcd's default directory would outlive the pod. */
+function runScript(place: 'pod' | 'ConfigMap', script: string, env: readonly EnvVar[]): Step {
+  return (world) => {
+    startBy(script)(world);
+    const command = place === 'pod' ? ['sh', '-ec', script] : ['sh', '/options/start.sh'];
+    const [etcd] = parsePod(world.api.at('Pod', getTarget(PLAIN))).spec?.containers ?? [];
+    edit('Pod', getTarget(PLAIN), { spec: { containers: [{ ...etcd, command, env }] } })(world);
+  };
+}
+
+const DIR_IS = (value: string) => [{ name: 'DIR', value }];
+const DIR_FROM_SECRET = [{ name: 'DIR', valueFrom: { secretKeyRef: { name: 'options', key: 'DIR' } } }];
+const WITH_DEFAULT = 'exec etcd --data-dir "${DIR:-/data/db}"';
+const GENERATING = 'echo "data-dir: ${DIR:-/data/db}" >/tmp/conf\nexec etcd --config-file /tmp/conf';
+
+describe.each(['pod', 'ConfigMap'] as const)('with a start script in the %s', (place) => {
+  test.each<[string, string, readonly EnvVar[]]>([
+    ['deny', WITH_DEFAULT, DIR_IS('/tmp/db')],
+    ['deny', WITH_DEFAULT, DIR_FROM_SECRET],
+    ['allow', WITH_DEFAULT, DIR_IS('/data/other')],
+    ['allow', WITH_DEFAULT, []],
+    ['allow', 'DIR=/data/db; exec etcd --data-dir "$DIR"', DIR_IS('/tmp/db')],
+    ['deny', 'DIR=/tmp/db; exec etcd --data-dir "$DIR"', DIR_IS('/data/db')],
+    ['deny', 'exec etcd --wal-dir "${DIR:-/data/wal}"', DIR_IS('/tmp/wal')],
+    ['deny', 'exec etcd --wal-dir /tmp/wal', [{ name: 'ETCD_DATA_DIR', value: '/data/db' }]],
+    [
+      'allow',
+      'etcdutl snapshot restore db --data-dir /tmp/db; exec etcd',
+      [{ name: 'ETCD_DATA_DIR', value: '/data/db' }],
+    ],
+    ['deny', 'cd /tmp; exec etcd --data-dir db', []],
+    ['deny', GENERATING, DIR_IS('/tmp/db')],
+    ['deny', GENERATING, DIR_FROM_SECRET],
+  ])('the verdict after a crash or a lost node is %s for %j and %j', async (kind, script, env) => {
+    for (const accident of ['crash', 'lostNode'] as const) {
+      const it = { ...PLAIN, ...BY_WORKING_DIR, accident };
+      expect(await deleteTarget(it, runScript(place, script, env))).toMatchObject({ kind });
+    }
+  });
+});
+
+test('a denial for an unknown directory on a lost node names the taint after which the pod can be deleted', async () => {
+  const it = { ...PLAIN, source: 'script', variable: 'secret', accident: 'lostNode' } as const;
+  expect((await deleteTarget(it)).message).toContain('kubectl taint node struck node.kubernetes.io/out-of-service');
+  expect(await deleteTarget({ ...it, accident: 'outOfService' })).toMatchObject({ kind: 'allow' });
 });
 
 const restart: Step = ({ etcd }) => etcd.start('etcd-0');

@@ -1,12 +1,26 @@
 /** Random installations of etcd, each with an accident, and the truth about their data. Uses none of etcd-guard's rules. */
 import * as fc from 'fast-check';
-import type { Container } from '../../src/objects/pod.ts';
+import type { Container, EnvVar } from '../../src/objects/pod.ts';
 import * as objects from '../fakes/kubernetes-objects.ts';
 import { PVC, SET, type Step } from './steps.ts';
 import type { World } from './world.ts';
 
 /** Start scripts on a ConfigMap that compute the data directory or the config file's path, or write that file. */
 const UNRESOLVED_SOURCES = ['computedDirectory', 'computedFile', 'generatedFile'] as const;
+
+/** How a script gets the data directory from a variable. */
+const VARIABLES = [
+  'literal',
+  'assigned',
+  'exported',
+  'env',
+  'default',
+  'emptyEnv',
+  'assignedDefault',
+  'branch',
+  'secret',
+  'sourced',
+] as const;
 
 /** The first choice of each trait is the plainest. One that is repeated is more likely. */
 const TRAITS = {
@@ -26,13 +40,17 @@ const TRAITS = {
     'file',
     'secretFile',
     'script',
+    'script',
+    'scriptFile',
     'scriptFile',
     ...UNRESOLVED_SOURCES,
     'launcher',
     'image',
   ],
-  /** The pod's `workingDir` is the mount of its data. Applies to the sources that can't be resolved. */
+  /** The pod's `workingDir` is the mount of its data. Applies to the start scripts on a ConfigMap that can't be resolved. */
   workingDir: [false, true, true],
+  /** Applies to `script` and `scriptFile`. A value that the shell does not use names another PVC. */
+  variable: VARIABLES,
   /** A source that etcd ranks lower names another volume. */
   decoy: [null, null, 'spare', 'tmp'],
   /** Where `envFrom` has a Secret that holds only a password. */
@@ -59,6 +77,7 @@ export const PLAIN: Installation = {
   walOnEmptyDir: false,
   source: 'flags',
   workingDir: false,
+  variable: 'literal',
   decoy: null,
   password: null,
   image: TRAITS.image[0],
@@ -92,14 +111,38 @@ export function outlivesPod(it: Installation): boolean {
 }
 
 export const isUnresolved = (it: Installation) => UNRESOLVED_SOURCES.some((source) => source === it.source);
+export const usesVariable = (it: Installation) =>
+  ['script', 'scriptFile'].includes(it.source) && it.variable !== 'literal';
 export const mountsTmp = (it: Installation) => it.tmp || it.walOnEmptyDir || it.decoy === 'tmp';
-export const mountsSpare = (it: Installation) => it.spare || it.decoy === 'spare';
+export const mountsSpare = (it: Installation) => it.spare || it.decoy === 'spare' || usesVariable(it);
 
 /** The last pod, which each accident strikes. */
 export const getTarget = ({ firstOrdinal, size }: Installation) => `etcd-${firstOrdinal + size - 1}`;
 
 const getMountPath = ({ source }: Installation) => (source === 'image' ? '/var/lib/etcd' : '/data');
 const from = (name: string) => ({ configMapRef: { name } });
+
+/** Returns the start of a script, the value of its `--data-dir`, and the container's `env`. */
+function useVariable({ variable }: Installation): readonly [string, string, EnvVar[]] {
+  const [real, unused] = ['/data/default.etcd', '/spare/etcd'];
+  const ways: Record<Installation['variable'], ReturnType<typeof useVariable>> = {
+    literal: ['', real, []],
+    assigned: [`DIR=${real}`, '"$DIR"', [{ name: 'DIR', value: unused }]],
+    exported: ['export ROOT=/data && export DIR="$ROOT/default.etcd" &&', '$DIR', []],
+    env: ['', `"\${DIR:-${unused}}"`, [{ name: 'DIR', value: real }]],
+    default: ['', `"\${DIR-${real}}"`, []],
+    emptyEnv: ['', `"\${DIR:-${real}}"`, [{ name: 'DIR', value: '' }]],
+    assignedDefault: [`: "\${DIR:=${unused}}"`, '"$DIR"', [{ name: 'DIR', value: real }]],
+    branch: [`DIR=${unused}\nif [ -d /data ]; then DIR=${real}; fi`, '"$DIR"', []],
+    secret: [
+      '',
+      `"\${DIR:-${unused}}"`,
+      [{ name: 'DIR', valueFrom: { secretKeyRef: { name: 'options', key: 'DIR' } } }],
+    ],
+    sourced: [`DIR=${unused}\n. /secret/env`, '"$DIR"', []],
+  };
+  return ways[variable];
+}
 
 /** Returns how the container gets its options, and the data of the ConfigMap `options`. */
 function configure(it: Installation): readonly [Partial<Container>, Record<string, string>?] {
@@ -116,13 +159,15 @@ function configure(it: Installation): readonly [Partial<Container>, Record<strin
     name: key,
     valueFrom: { configMapKeyRef: { name: 'options', key } },
   }));
-  const script = `set -e\nexec etcd ${flags.join(' \\\n  ')}\n`;
+  const withDirectory = (value: string) =>
+    flags.map((flag) => (flag.startsWith('--data-dir') ? `--data-dir ${value}` : flag));
+  const [preamble, directory, env] = useVariable(it);
+  const script = `set -e\n${preamble}\nexec etcd ${withDirectory(directory).join(' \\\n  ')}\n`;
   const file = options.map((pair) => pair.join(': ')).join('\n');
   const startBy = (...lines: readonly string[]): ReturnType<typeof configure> => [
     { command: ['sh', '/options/start.sh'], ...(it.workingDir && { workingDir: '/data' }) },
     { 'start.sh': lines.join('\n'), template: file },
   ];
-  const computedFlags = flags.map((flag) => flag.replace(/^--data-dir=.*/, '--data-dir "$dir"'));
   const ways: Record<Installation['source'], ReturnType<typeof configure>> = {
     flags: [{ command: ['etcd', ...flags] }],
     image: [{ command: ['etcd', ...flags] }],
@@ -133,9 +178,9 @@ function configure(it: Installation): readonly [Partial<Container>, Record<strin
     secret: [{ envFrom: [{ secretRef: { name: 'options' } }] }],
     file: [{ command: ['etcd', '--config-file=/options/file'] }, { file }],
     secretFile: [{ command: ['etcd', '--config-file=/secret/file'] }],
-    script: [{ command: ['sh', '-c', script] }],
-    scriptFile: [{ command: ['sh', '/options/start.sh'] }, { 'start.sh': script }],
-    computedDirectory: startBy('dir=$(find-data)', `exec etcd ${computedFlags.join(' ')}`),
+    script: [{ command: ['sh', '-c', script], env }],
+    scriptFile: [{ command: ['sh', '/options/start.sh'], env }, { 'start.sh': script }],
+    computedDirectory: startBy('dir=$(find-data)', `exec etcd ${withDirectory('"$dir"').join(' ')}`),
     computedFile: startBy('conf=$(mktemp)', 'render /options/template >"$conf"', 'exec etcd --config-file "$conf"'),
     generatedFile: startBy('render /options/template >/data/etcd.yaml', 'exec etcd --config-file=/data/etcd.yaml'),
     launcher: [{ command: ['/launcher'] }],

@@ -1,13 +1,14 @@
 import type { Container, Pod } from '../../objects/pod.ts';
 import { getCommandLine, getLongRunningContainers, mayHideOptions } from '../../pods/containers.ts';
-import { getEtcdOptions, UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
+import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
+import { getEtcdPaths } from '../../pods/etcd-paths.ts';
 import { toContainerSnapshot, type ContainerSnapshot } from '../../pods/pod.ts';
 import { ApiError, isTransient, orApiError } from '../api/api.ts';
 import { applyConfigFile, type ReadConfigMap } from './config-file.ts';
 import { getDataRetention, getEtcdContainers } from './data-retention.ts';
 import { inlineConfigMaps, listConfigMapNames, type ConfigSources } from './etcd-settings.ts';
 import type { LivePod } from './live-pod.ts';
-import { namesEphemeralDirectory, withoutUnresolvedOptions } from './unresolved-options.ts';
+import { mayNameEphemeralDirectory, withoutGeneratedConfigFile } from './generated-config.ts';
 
 /** A container with the options that its ConfigMaps add. */
 interface ResolvedContainer {
@@ -48,8 +49,7 @@ function withUnknownDirectory(container: ContainerSnapshot): ContainerSnapshot {
 
 /** Adds the options that ConfigMaps give to a container. */
 function resolve(written: Container, context: PodContext): Promise<ResolvedContainer> {
-  // A script may name directories for other purposes, such as a restore. So it can't overrule a pod that names one.
-  const mayUseScript = !namesDirectory(written, context.pod) && mayHideOptions({ ...written, envFrom: [] });
+  const mayUseScript = mayHideOptions({ ...written, envFrom: [] });
   return mayUseScript ? resolveScript(written, context) : resolveVariables(written, context);
 }
 
@@ -70,13 +70,13 @@ async function resolveScript(written: Container, context: PodContext): Promise<R
   const { configMaps, hasFailed } = await readConfigMaps({ spec: { containers: [written], volumes } }, read);
   const started = inlineConfigMaps({ container: written, pod, configMaps }, UNKNOWN_VALUE);
   const mayBeOverruled = namesDirectory(started, pod)
-    ? mayOverruleVariables(started, pod)
+    ? !namesDirectory(written, pod) && mayOverruleVariables(started, pod)
     : hasUnreadVariables(started);
   const scripted = toContainerSnapshot(started, pod);
   const trustsPod = showsRetainedData && !contradictsPod(written, pod, configMaps);
   return {
-    container: trustsPod ? withoutUnresolvedOptions(scripted, toContainerSnapshot(written, pod)) : scripted,
-    isDirectoryHidden: hasFailed || namesSeveralDirectories(started) || mayBeOverruled,
+    container: trustsPod ? withoutGeneratedConfigFile(scripted) : scripted,
+    isDirectoryHidden: hasFailed || mayBeOverruled,
   };
 }
 
@@ -86,10 +86,11 @@ function inlineVariables(container: Container, pod: Pod, configMaps: ConfigSourc
 
 /** True if the ConfigMaps suggest that the data is not where the pod's spec shows it. */
 function contradictsPod(written: Container, pod: Pod, configMaps: ConfigSources): boolean {
-  const { etcd: shown, mounts } = toContainerSnapshot(written, pod);
-  const { etcd: byVariables } = toContainerSnapshot(inlineVariables(written, pod, configMaps), pod);
+  const { etcd: shown } = toContainerSnapshot(written, pod);
+  const withVariables = inlineVariables(written, pod, configMaps);
+  const { etcd: byVariables } = toContainerSnapshot(withVariables, pod);
   const isMoved = (['dataDir', 'walDir', 'configFile'] as const).some((name) => shown[name] !== byVariables[name]);
-  return isMoved || namesEphemeralDirectory(configMaps, mounts);
+  return isMoved || mayNameEphemeralDirectory(configMaps, withVariables, pod);
 }
 
 /** Reads the ConfigMaps that a pod uses, as far as possible. `hasFailed` is true if a retry might read one. */
@@ -108,13 +109,8 @@ async function readConfigMaps(
 
 /** True if the container names its data directory, or a config file, which then decides that directory. */
 function namesDirectory(container: Container, pod: Pod): boolean {
-  const { getValue } = getEtcdOptions(container, pod);
-  return getValue('data-dir') !== null || getValue('config-file') !== null;
-}
-
-function namesSeveralDirectories({ args = [] }: Container): boolean {
-  const mentions = args.join('\n').match(/-data-dir|ETCD_DATA_DIR=/g) ?? [];
-  return mentions.length > 1;
+  const { dataDir, configFile } = getEtcdPaths(container, pod);
+  return dataDir !== null || configFile !== null;
 }
 
 /** Matches flags for the image's entrypoint, and `etcd` as a command of a shell script. */
