@@ -12,6 +12,7 @@ import type { GuardSpec } from '../../kubernetes/guards/guard-resource.ts';
 import { toLivePod, getMemberPort, type LivePod } from '../../kubernetes/members/live-pod.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
 import { formatSelector, type LabelSelector } from '../../kubernetes/guards/label-selector.ts';
+import { withPodNameLabel } from '../../pods/labels.ts';
 import { mergeSelectors } from '../../kubernetes/guards/merge-selectors.ts';
 import type { Pod } from '../../objects/pod.ts';
 import { areDependentsCollected, getLifecycle } from '../../kubernetes/members/stateful-set-lifecycle.ts';
@@ -168,8 +169,10 @@ function buildPodFromTemplate(
   const { namespace = '', name, uid } = set.metadata;
   const { metadata, spec } = set.spec?.template ?? {};
   const volume = { name: template, persistentVolumeClaim: { claimName: claim } };
+  const podName = `${name}-${ordinal}`;
+  const labels = withPodNameLabel(metadata?.labels, podName);
   return toLivePod({
-    metadata: { ...metadata, namespace, name: `${name}-${ordinal}`, uid: `${uid}-${ordinal}` },
+    metadata: { ...metadata, namespace, name: podName, labels, uid: `${uid}-${ordinal}` },
     spec: { ...spec, volumes: [...(spec?.volumes ?? []), volume] },
   });
 }

@@ -9,6 +9,7 @@ import {
 } from '../../kubernetes/members/stateful-set.ts';
 import { getLifecycle } from '../../kubernetes/members/stateful-set-lifecycle.ts';
 import { isNamedAfter, isOutOfRange } from '../../decision/ordinals.ts';
+import { withPodNameLabel } from '../../pods/labels.ts';
 import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { parseDeleteOptions, parseStatefulSet, type StatefulSet } from '../../objects/kinds.ts';
@@ -16,7 +17,7 @@ import { nonEmpty, toRecord, toText, toStringMap, type Json } from '../../text/j
 
 /** The fields of a StatefulSet that identify and describe its pods. */
 export interface StatefulSetFacts {
-  /** The labels of its pod template. */
+  /** The labels of its pods, as far as its template shows them. */
   readonly labels: Readonly<Record<string, string>>;
   /** The ordinal of the first pod after the request is applied. */
   readonly firstOrdinal: number;
@@ -132,7 +133,7 @@ function orphansPods(request: Json): boolean {
  */
 export function getStatefulSetFacts(before: StatefulSet, after = before): StatefulSetFacts {
   const template = before.spec?.template;
-  const labels = toStringMap(template?.metadata?.labels);
+  const labels = withPodNameLabel(toStringMap(template?.metadata?.labels));
   const pod = toPodSnapshot({ ...template, metadata: { name: 'pod', labels } }, 'default');
   return {
     labels,

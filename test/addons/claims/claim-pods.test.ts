@@ -1,7 +1,8 @@
 import { assert, describe, expect, test } from 'vitest';
 import { areAllPodsGoing, hasLiveStatefulSet, readPodFromTemplate } from '../../../src/addons/claims/claim-pods.ts';
 import { toLivePod } from '../../../src/kubernetes/members/live-pod.ts';
-import { podObject } from '../../fakes/kubernetes-objects.ts';
+import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
+import { podObject, statefulSetObject } from '../../fakes/kubernetes-objects.ts';
 import { createApiWithStatefulSet } from '../../fakes/stateful-set-lifecycles.ts';
 
 const remainingMs = () => 1_000;
@@ -26,4 +27,12 @@ describe.each([
     expect(nextPod?.name).toBe(needsClaim ? 'etcd-0' : undefined);
     expect(await hasLiveStatefulSet('default', 'data-etcd-0', api, remainingMs)).toBe(needsClaim);
   });
+});
+
+test('the pod that is about to use a PVC has the label that the StatefulSet controller will add', async () => {
+  const template = { metadata: { labels: { app: 'etcd' } } };
+  const spec = { replicas: 3, template, volumeClaimTemplates: [{ metadata: { name: 'data' } }] };
+  const api = new FakeKubernetes({ ...statefulSetObject('etcd', 3), spec });
+  const pod = await readPodFromTemplate('default', 'data-etcd-2', api, () => 1_000);
+  expect(pod?.labels).toEqual({ app: 'etcd', 'statefulset.kubernetes.io/pod-name': 'etcd-2' });
 });

@@ -172,6 +172,21 @@ test('assumes that volumes outlive their pods without permission to read PVCs', 
   expect(await getVerdict('etcd-2')).toBe('allow KnownDown');
 });
 
+test('lists the PVCs without the label that only the pods of a StatefulSet get', async () => {
+  const label = 'statefulset.kubernetes.io/pod-name';
+  const selector = { matchLabels: { app: 'etcd' }, matchExpressions: [{ key: label, operator: 'Exists' }] };
+  api.put(guardObject({ spec: { selector } }));
+  for (const pod of PODS) {
+    api.put(podObject(pod, { spec: claimingSpec(pod), owner: 'etcd', labels: { app: 'etcd', [label]: pod } }));
+    api.put(claimObject(`data-${pod}`, { labels: { app: 'etcd' } }));
+  }
+  expect(await getVerdict('etcd-2')).toBe('allow Spared');
+  const claimCalls = api.calls.filter(({ plural }) => plural === 'persistentvolumeclaims');
+  expect(new Set(claimCalls.filter(({ verb }) => verb === 'list').map(({ name }) => name))).toEqual(
+    new Set(['app=etcd']),
+  );
+});
+
 test('reviews a pod with no more API calls beside 100 other EtcdGuards, and reads none of their PVCs', async () => {
   api.put(guardObject({ status: { voters: 3 } }));
   api.put(podObject('db-0', { labels: { app: 'db' } }));
