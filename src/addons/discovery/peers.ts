@@ -7,20 +7,30 @@ import { startsEtcdDirectly } from '../../pods/containers.ts';
 export const MIN_FAULT_TOLERANT_SIZE = 3;
 
 /** Returns the known host names and IPs at which peers reach this member, in lower case. */
-export function getPeerHosts({ pod, object, settings }: Member): readonly string[] {
+export function getPeerHosts(member: Member): readonly string[] {
+  const { pod, object } = member;
   const { hostname, subdomain } = object.spec ?? {};
   const domain = nonEmpty(subdomain);
   const ip = nonEmpty(object.status?.podIP);
   return [
     ...(domain === null ? [] : [`${nonEmpty(hostname) ?? pod.name}.${domain}`]),
     ...(ip === null ? [] : [ip]),
-    ...parseHosts(settings.getValue('initial-advertise-peer-urls')),
+    ...getHosts(member, 'initial-advertise-peer-urls'),
   ];
 }
 
 /** Returns the hosts in etcd's `initial-cluster` setting: the founding members, or the members when this one joined. */
-export function getInitialHosts({ settings }: Member): readonly string[] {
-  return parseHosts(settings.getValue('initial-cluster'));
+export function getInitialHosts(member: Member): readonly string[] {
+  return getHosts(member, 'initial-cluster');
+}
+
+/**
+ * Returns the hosts in a setting. A host with the bare name of the member's StatefulSet is a Service, and gets its full
+ * name. Otherwise the Service `etcd-2` would match `etcd-2.etcd`, which is a pod of another cluster.
+ */
+function getHosts({ pod, owner, settings }: Member, option: string): readonly string[] {
+  const hosts = parseHosts(settings.getValue(option));
+  return hosts.map((host) => (owner === `StatefulSet/${host}` ? `${host}.${pod.namespace}.svc` : host));
 }
 
 /** True if one host equals or extends the other: `etcd-0.etcd` matches `etcd-0.etcd.default.svc`. */

@@ -153,3 +153,16 @@ describe('grouping members into clusters', () => {
     expect(cluster?.selector).toMatchObject({ matchLabels: { app: 'etcd' } });
   });
 });
+
+test.each(['etcd-2', 'etcd-2.default', 'etcd-2.default.svc.cluster.local'])(
+  'does not take the Service %s for the pod etcd-2 of another cluster',
+  (host) => {
+    const url = `http://${host}:2380`;
+    const spec = `containers: [{name: etcd, args: ['--initial-cluster=a=${url}', '--initial-advertise-peer-urls=${url}']}]`;
+    const other = buildPods(spec, { owner: 'StatefulSet/etcd-2', names: ['etcd-2-0'], labels: { app: 'other' } });
+    expect(describeClusters(...buildPods(PLAIN_FLAGS), ...other)).toStrictEqual({
+      etcd: 'etcd-0 etcd-1 etcd-2',
+      'etcd-2': 'etcd-2-0',
+    });
+  },
+);

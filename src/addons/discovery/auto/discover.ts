@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
 import type { Member } from '../../../kubernetes/members/member.ts';
 import { getQuorumSize } from '../../../decision/cluster-view.ts';
+import { isNamedAfter } from '../../../decision/ordinals.ts';
 import type { Pod } from '../../../objects/pod.ts';
 import { listensOnlyLocally } from '../client-url.ts';
 import { findMembers } from '../clusters.ts';
@@ -67,8 +68,19 @@ export async function discover(
 
 /** True if `--initial-cluster` names another etcd of the namespace, or one of its pods. */
 function hasPeersAmong(neighbours: readonly FoundEtcd[], etcd: FoundEtcd, members: readonly Member[]): boolean {
-  const peers = new Set(members.flatMap(getInitialHosts).map((host) => host.split('.')[0]));
-  return hasNeighbourNamed(neighbours, etcd, peers);
+  const otherHosts = members.flatMap(getInitialHosts).filter((host) => !isOwnHost(host, etcd));
+  return hasNeighbourNamed(neighbours, etcd, new Set(otherHosts.map((host) => host.split('.')[0])));
+}
+
+/**
+ * True if the host names the etcd's own Service or one of its pods, even one that was scaled away. A neighbour may have
+ * the same name: `etcd-2` can be both a pod of the StatefulSet `etcd` and another StatefulSet.
+ */
+function isOwnHost(host: string, { object, pods }: FoundEtcd): boolean {
+  const [label = '', domain] = host.split('.');
+  if ([object, ...pods].some(({ metadata }) => metadata.name === label)) return true;
+  const isUnderOwnService = domain !== undefined && pods.some(({ spec }) => spec?.subdomain === domain);
+  return isUnderOwnService && isNamedAfter(label, object.metadata.name);
 }
 
 /** True if another etcd of the namespace, or one of its pods, has one of the names. */
@@ -136,6 +148,7 @@ function hasVotersElsewhere(
   if (testResult.kind !== 'reached') return false;
   const { voters, absentVoters = [] } = testResult;
   const belongsToNeighbour = (host: string) =>
+    !isNamedAfter(host, etcd.object.metadata.name) &&
     hasNeighbourNamed(neighbours, etcd, new Set([host, host.replace(/-\d+$/, '')]));
   return voters - absentVoters.filter((host) => !belongsToNeighbour(host)).length > etcd.replicas;
 }

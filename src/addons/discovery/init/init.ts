@@ -65,7 +65,7 @@ export async function propose(
     // The proposal for the control plane covers its static pods, so they need no EtcdGuard of their own.
     const isControlPlaneCluster = ({ members }: DiscoveredCluster) =>
       controlPlaneProposals.length > 0 && etcdNamespace.name === STATIC_POD_NAMESPACE && members[0].pod.mirror;
-    const clusters = etcdNamespace.clusters.filter((etcd) => isWanted(etcd, names) && !isControlPlaneCluster(etcd));
+    const clusters = findWanted(etcdNamespace.clusters, names).filter((etcd) => !isControlPlaneCluster(etcd));
     return proposeForNamespace(clusters, etcdNamespace, context);
   });
   const proposals = [...controlPlaneProposals, ...(await Promise.all(namespaceProposals))];
@@ -117,15 +117,18 @@ function isControlPlaneWanted(scope: string | null, names: readonly string[]): b
   return isNamed && (scope === null || scope === STATIC_POD_NAMESPACE);
 }
 
-/** True if `names` is empty, or names the cluster, one of its pods, their owner or the operator's Service. */
-function isWanted({ name, members }: DiscoveredCluster, names: readonly string[]): boolean {
-  const aliases = members.flatMap(({ pod, object, owner }) => [
-    pod.name,
-    owner?.split('/')[1],
-    getOperatorServiceName(object),
-  ]);
-  const knownNames = new Set([name, ...aliases]);
-  return names.length === 0 || names.some((wanted) => knownNames.has(wanted));
+/** Returns the clusters that `names` refer to, or all if it is empty. A cluster's name has precedence over an alias. */
+function findWanted(clusters: readonly DiscoveredCluster[], names: readonly string[]): readonly DiscoveredCluster[] {
+  if (names.length === 0) return clusters;
+  const aliases = names.filter((wanted) => !clusters.some(({ name }) => name === wanted));
+  return clusters.filter((etcd) => names.includes(etcd.name) || aliases.some((alias) => hasAlias(etcd, alias)));
+}
+
+/** True if `alias` names one of the cluster's pods, their owner or the operator's Service. */
+function hasAlias({ members }: DiscoveredCluster, alias: string): boolean {
+  return members.some(({ pod, object, owner }) =>
+    [pod.name, owner?.split('/')[1], getOperatorServiceName(object)].includes(alias),
+  );
 }
 
 function formatReport(title: string, notes: readonly string[]): string {
