@@ -157,11 +157,18 @@ export const NOT_A_JOB: LabelRequirement = { key: 'job-name', operator: 'DoesNot
 const IN_A_STATEFUL_SET: LabelRequirement = { key: POD_NAME_LABEL, operator: 'Exists' };
 
 /**
- * Returns the requirement that excludes pods which merely share the members' labels, such as those of Jobs and of
- * `helm test`. Unless all members come from StatefulSets, only the pods of Jobs can be recognized.
+ * Returns the requirements that exclude helper pods, such as those of Jobs and of `helm test`. `overlappingLabels` are
+ * the labels of the other pods that the selector matches so far.
  */
-export function excludeHelperPods(memberLabels: readonly Labels[]): LabelRequirement {
-  return memberLabels.every((labels) => POD_NAME_LABEL in labels) ? IN_A_STATEFUL_SET : NOT_A_JOB;
+export function excludeHelperPods(
+  memberLabels: readonly Labels[],
+  overlappingLabels: readonly Labels[],
+): readonly LabelRequirement[] {
+  const hasPodName = (labels: Labels) => POD_NAME_LABEL in labels;
+  const hasHelperPod = overlappingLabels.some((labels) => !hasPodName(labels) && !(NOT_A_JOB.key in labels));
+  // The label is required only where it is needed. Pod templates lack it, so after a rollback to a version before 0.5,
+  // reviews of StatefulSets don't find a guard that requires it.
+  return hasHelperPod && memberLabels.every(hasPodName) ? [NOT_A_JOB, IN_A_STATEFUL_SET] : [NOT_A_JOB];
 }
 
 /**
@@ -174,13 +181,15 @@ export function buildSelector(
 ): LabelSelector | null {
   const common = getCommonLabels(memberLabels);
   const identifying = Object.entries(common).filter(([key]) => IDENTIFYING_LABEL.test(key));
-  const matchExpressions = [excludeHelperPods(memberLabels)];
   const candidates = [Object.fromEntries(identifying), common]
     .filter((labels) => Object.keys(labels).length > 0)
-    .map((matchLabels) => ({ matchLabels, matchExpressions }));
+    .map((matchLabels) => {
+      const overlapping = otherPodLabels.filter((labels) => matchesLabels({ matchLabels }, labels));
+      return { matchLabels, matchExpressions: excludeHelperPods(memberLabels, overlapping) };
+    });
   return (
     candidates.find((selector) => !otherPodLabels.some((labels) => matchesLabels(selector, labels))) ??
-    narrowSelector(candidates.at(-1) ?? { matchExpressions }, memberLabels, otherPodLabels)
+    narrowSelector(candidates.at(-1) ?? { matchExpressions: [NOT_A_JOB] }, memberLabels, otherPodLabels)
   );
 }
 

@@ -42,13 +42,16 @@ test.each<[string, readonly Labels[], readonly Labels[], unknown]>([
     'excludes every pod outside a StatefulSet, whatever its labels, if all members are in one',
     [{ app: 'etcd', [POD_NAME]: 'etcd-0' }],
     [{ app: 'etcd' }, { app: 'etcd', component: 'test' }],
-    { matchLabels: { app: 'etcd' }, matchExpressions: [{ key: POD_NAME, operator: 'Exists' }] },
+    { matchLabels: { app: 'etcd' }, matchExpressions: [NO_JOB, { key: POD_NAME, operator: 'Exists' }] },
   ],
   [
     'includes a member outside the StatefulSet',
     [{ app: 'etcd', [POD_NAME]: 'etcd-0' }, { app: 'etcd' }],
-    [],
-    { matchLabels: { app: 'etcd' }, matchExpressions: [NO_JOB] },
+    [{ app: 'etcd', component: 'test' }],
+    {
+      matchLabels: { app: 'etcd' },
+      matchExpressions: [NO_JOB, { key: 'component', operator: 'NotIn', values: ['test'] }],
+    },
   ],
   [
     'spans two StatefulSets that have no label in common',

@@ -16,6 +16,8 @@ export interface FoundEtcd {
   readonly owner: OwnerReference | null;
   /** The StatefulSet's `spec.replicas`, or the number of the Service's pods that are not terminating. */
   readonly replicas: number;
+  /** The name of the StatefulSet's pod with the lowest ordinal, whether or not it exists; null for a Service. */
+  readonly firstPodName: string | null;
   readonly selector: LabelSelector;
   /** The StatefulSet's pod template; null for a Service. */
   readonly template: Pod | null;
@@ -24,8 +26,8 @@ export interface FoundEtcd {
   /** Changes whenever the settings of its pods may have changed. */
   readonly revision: string;
   /**
-   * Returns the pods that match the selector, and that the etcd's guard must not select. For a Service, those are all
-   * other pods. For a StatefulSet, they are the pods and pod templates of other StatefulSets.
+   * Returns the namespace's pods that match the selector but don't belong to this etcd. If this etcd is a StatefulSet,
+   * the pod templates of other StatefulSets count as pods too.
    */
   readonly selectPodsOutsideEtcd: (selector: LabelSelector) => readonly Pod[];
 }
@@ -55,24 +57,20 @@ export function getPodsOrTemplate({ pods, template }: FoundEtcd): readonly Pod[]
   return pods.length > 0 || template === null ? pods : [template];
 }
 
-/** True if a StatefulSet of this name would give a pod that name. */
-export function isPodNameOf(setName: string, podName: string): boolean {
-  return /^(.*)-\d+$/.exec(podName)?.[1] === setName;
-}
-
 /** True if the selector matches the etcd's pods and template. */
 export function selectsAllMembers(selector: LabelSelector, etcd: FoundEtcd): boolean {
   return getPodAndTemplateLabels(etcd).every((labels) => matchesLabels(selector, labels));
 }
 
-/** True if the selector matches the etcd's pods and template, and none of `selectPodsOutsideEtcd`. */
+/** True if the selector matches the etcd's pods and template, and no other pods. */
 export function selectsExactly(selector: LabelSelector, etcd: FoundEtcd): boolean {
   return selectsAllMembers(selector, etcd) && etcd.selectPodsOutsideEtcd(selector).length === 0;
 }
 
 /** Returns the selector of the StatefulSet or Service, without the helper pods that share its labels. */
 export function buildBaseSelector(etcd: FoundEtcd): LabelSelector {
-  return extendSelector(etcd.selector, { matchExpressions: [excludeHelperPods(getPodAndTemplateLabels(etcd))] });
+  const matchExpressions = excludeHelperPods(getPodAndTemplateLabels(etcd), getOverlappingLabels(etcd));
+  return extendSelector(etcd.selector, { matchExpressions });
 }
 
 /**
@@ -84,9 +82,13 @@ export function buildGuardSelector(etcd: FoundEtcd): LabelSelector | null {
   if (selectsExactly(base, etcd)) return base;
   // Without a template it is unknown which labels the next member will have, so the selector is not narrowed.
   if (etcd.template === null) return null;
-  const narrowing = buildSelector(getPodAndTemplateLabels(etcd), etcd.selectPodsOutsideEtcd(base).map(getLabels));
+  const narrowing = buildSelector(getPodAndTemplateLabels(etcd), getOverlappingLabels(etcd));
   const narrowed = narrowing && extendSelector(etcd.selector, narrowing);
   return narrowed !== null && selectsExactly(narrowed, etcd) ? narrowed : null;
+}
+
+function getOverlappingLabels({ selector, selectPodsOutsideEtcd }: FoundEtcd) {
+  return selectPodsOutsideEtcd(selector).map(getLabels);
 }
 
 function extendSelector(selector: LabelSelector, addition: LabelSelector): LabelSelector {

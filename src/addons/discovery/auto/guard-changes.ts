@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isNamedAfter } from '../../../decision/ordinals.ts';
 import type { KubernetesObject } from '../../../kubernetes/api/api.ts';
 import { configMapsIn } from '../../../kubernetes/api/resources.ts';
 import { hasCredentials } from '../../../kubernetes/guards/auto-made.ts';
@@ -15,7 +16,6 @@ import {
   buildBaseSelector,
   buildGuardSelector,
   getPodPorts,
-  isPodNameOf,
   selectsAllMembers,
   selectsExactly,
   type FoundEtcd,
@@ -71,7 +71,7 @@ function selectsMembersOutside({ kind, object, selectPodsOutsideEtcd }: FoundEtc
   }
   const memberPods = (guard.status.members ?? []).flatMap(({ id, pod }) => (id === undefined ? [] : (pod ?? [])));
   // Without a pod of this StatefulSet, the status describes another etcd cluster.
-  return memberPods.some((pod) => isPodNameOf(name, pod)) && memberPods.some((pod) => !isPodNameOf(name, pod));
+  return memberPods.some((pod) => isNamedAfter(pod, name)) && memberPods.some((pod) => !isNamedAfter(pod, name));
 }
 
 /** Looks for connection settings for a guard whose status names no leader. An empty result keeps the current ones. */

@@ -17,7 +17,7 @@ export class QuorumPolicy {
    * A learner shows that a replacement is still under way, however long it takes.
    */
   choose(etcd: FoundEtcd, { spec, status }: EtcdGuard): 'Enforce' | 'Warn' {
-    const { voters = Infinity, expectedVoters = voters, healthyVoters = 0, members = [] } = status;
+    const { voters = Infinity, expectedVoters = voters, members = [] } = status;
     const { uid } = etcd.object.metadata;
     // Without a quorum the status keeps the members' ids, but not their roles.
     const hasLearner = members.filter(({ id }) => id !== undefined).length > voters;
@@ -25,7 +25,7 @@ export class QuorumPolicy {
     const podCount = etcd.kind === 'StatefulSet' ? etcd.replicas : etcd.pods.length;
     if (hasLearner || Math.max(expectedVoters, podCount) >= MIN_FAULT_TOLERANT_SIZE) this.forget(uid);
     else if (this.#isMeantToBeSmall(etcd)) return 'Warn';
-    return healthyVoters >= MIN_FAULT_TOLERANT_SIZE ? 'Enforce' : spec.policy.quorum;
+    return hasGrown(etcd, status) ? 'Enforce' : spec.policy.quorum;
   }
 
   /**
@@ -51,4 +51,14 @@ export class QuorumPolicy {
     this.#smallSinceMs.set(object.metadata.uid, sinceMs);
     return performance.now() - sinceMs >= REPLACEMENT_MS;
   }
+}
+
+/**
+ * True if three voters are healthy, including the StatefulSet's first pod, which has the data of the small cluster. In
+ * a chart that can't add members, new pods bootstrap an empty cluster, and the status describes that one while the
+ * first pod restarts. Operators add members themselves.
+ */
+function hasGrown({ firstPodName }: FoundEtcd, { healthyVoters = 0, members = [] }: EtcdGuard['status']): boolean {
+  if (healthyVoters < MIN_FAULT_TOLERANT_SIZE) return false;
+  return firstPodName === null || members.some(({ pod, health }) => pod === firstPodName && health === 'Healthy');
 }

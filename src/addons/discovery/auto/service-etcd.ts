@@ -34,6 +34,7 @@ export function findServiceEtcds(
       object,
       owner: pods.length === 0 || selectsPodsOfOtherService ? null : findOwner(object, pods),
       replicas: pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined).length,
+      firstPodName: null,
       selector,
       template: null,
       pods,

@@ -24,9 +24,14 @@ const LISTENS = '--listen-client-urls=http://0.0.0.0:2379';
 const SELF_SIGNED = ['--listen-client-urls=https://0.0.0.0:2379', '--auto-tls'];
 const TERMINATING = { deletionTimestamp: '2026-03-04T05:06:07Z' };
 const HEALTHY = { leader: 'etcd-0', voters: 3, healthyVoters: 3, health: '3/3' };
+/** Returns `status.members` with healthy members in the pods of these ordinals. */
+const listHealthyMembers = (...ordinals: readonly number[]) =>
+  ordinals.map((ordinal) => ({ pod: `etcd-${ordinal}`, id: `a${ordinal}`, role: 'Follower', health: 'Healthy' }));
 const MACHINES = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
 const POD_NAME = 'statefulset.kubernetes.io/pod-name';
-const SELECTOR = { matchLabels: { app: 'etcd' }, matchExpressions: [{ key: POD_NAME, operator: 'Exists' }] };
+const NO_JOB = { key: 'job-name', operator: 'DoesNotExist' };
+const SELECTOR = { matchLabels: { app: 'etcd' }, matchExpressions: [NO_JOB] };
+const ONLY_STATEFUL_PODS = { ...SELECTOR, matchExpressions: [NO_JOB, { key: POD_NAME, operator: 'Exists' }] };
 const WITHIN = { timeoutMs: 1_000 };
 
 let api: FakeKubernetes;
@@ -137,6 +142,21 @@ async function relabel(value: string | null): Promise<void> {
 async function keepRemovingLabel(minutes: number): Promise<void> {
   for (let second = 0; second < 60 * minutes; second += 5) await relabel(null);
 }
+
+const installRelease = (name: string, hosts: readonly string[], replicas = hosts.length) => {
+  const peers = hosts.map((host) => `${host}=http://${host}:2380`).join();
+  const podSpec = { subdomain: `${name}-headless` };
+  install({ name, replicas, podSpec, labels: { release: name }, args: [LISTENS, `--initial-cluster=${peers}`] });
+};
+const listHosts = (name: string) => [0, 1, 2].map((ordinal) => `${name}-${ordinal}.${name}-headless.default.svc`);
+
+const fourHealthy = (voters: number, members: readonly Json[]) => ({
+  leader: 'etcd-1',
+  voters,
+  healthyVoters: 4,
+  health: `4/${voters}`,
+  members,
+});
 
 describe('a new etcd', () => {
   test('gets a dry run, the namespace label and an EtcdGuard with no copied metadata once it is Ready', async () => {
@@ -304,6 +324,38 @@ describe('a new etcd', () => {
     });
   });
 
+  describe('beside a StatefulSet that has the name of one of its pods', () => {
+    test.each([
+      ['DNS names', listHosts('etcd'), listHosts('etcd-2'), 3],
+      ['bare pod names', ['etcd-0', 'etcd-1', 'etcd-2'], ['etcd-2-0'], 3],
+      ['the name of the Service', listHosts('etcd'), ['etcd-2'], 3],
+      ['a pod that was scaled away', listHosts('etcd'), listHosts('etcd-2'), 2],
+    ])('is protected, and so is the other, if the peers are %s', async (_, hosts, otherHosts, replicas) => {
+      installRelease('etcd', hosts, replicas);
+      installRelease('etcd-2', otherHosts);
+      await advanceSeconds();
+      expect(listReasons()).toEqual(['Pending', 'Pending']);
+    });
+
+    test('is protected, and so is the other, if each still lists a voter that was scaled away', async () => {
+      start({
+        testConnection: async ({ name }) => ({ kind: 'reached', voters: 3, absentVoters: [`${name}-2`], message: '' }),
+      });
+      installRelease('etcd', listHosts('etcd'), 2);
+      installRelease('etcd-1', listHosts('etcd-1'), 2);
+      installRelease('etcd-2', listHosts('etcd-2'), 2);
+      await advanceSeconds();
+      expect(listReasons()).toEqual(['Pending', 'Pending', 'Pending']);
+    });
+
+    test('is reported if each member has a StatefulSet and a Service of its own', async () => {
+      const names = ['etcd', 'etcd-2', 'etcd-3'];
+      for (const name of names) installRelease(name, names, 1);
+      await advanceSeconds();
+      expect(listReasons()).toEqual(names.map(() => 'SeveralStatefulSets'));
+    });
+  });
+
   test('is reported as SystemNamespace when it runs in kube-system without a StatefulSet', async () => {
     const pod = podObject('kv', { owner: 'kv', ownerKind: 'ReplicaSet' });
     api.put(namespaceObject('kube-system', {}));
@@ -381,10 +433,44 @@ describe('a new etcd', () => {
     install();
     await setStatus({ ...HEALTHY, healthyVoters: 2, health: '2/3' });
     expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Warn');
-    await setStatus(HEALTHY);
+    await setStatus({ ...HEALTHY, members: listHealthyMembers(0, 1, 2) });
     expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
     await setStatus({ voters: 2, expectedVoters: 3, healthyVoters: 2, health: '2/2' });
     expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+  });
+
+  describe('that grows from one replica to five', () => {
+    const OTHERS = listHealthyMembers(1, 2, 3, 4);
+
+    beforeEach(async () => {
+      install({ replicas: 1 });
+      await advanceSeconds();
+      install({ replicas: 5 });
+    });
+
+    test.each([
+      ['does not answer', fourHealthy(5, [{ pod: 'etcd-0', id: 'a0', health: 'Unknown' }, ...OTHERS])],
+      ['is not in their member list', fourHealthy(4, [{ pod: 'etcd-0', health: 'Unknown' }, ...OTHERS])],
+      ['is being recreated', fourHealthy(4, OTHERS)],
+    ])('keeps quorum: Warn while the new pods have a quorum, and the first pod %s', async (_, seen) => {
+      await setStatus(seen);
+      expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Warn');
+    });
+
+    test('gets quorum: Enforce once the first pod is one of three healthy voters, and keeps it', async () => {
+      await setStatus(
+        fourHealthy(5, [...listHealthyMembers(0, 1, 2, 3), { pod: 'etcd-4', id: 'a4', health: 'Unknown' }]),
+      );
+      expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+      await setStatus(fourHealthy(5, [{ pod: 'etcd-0', id: 'a0', health: 'Unknown' }, ...OTHERS]));
+      expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    });
+
+    test('takes the first pod from spec.ordinals', async () => {
+      install({ replicas: 5, setSpec: { ordinals: { start: 1 } } });
+      await setStatus(fourHealthy(4, OTHERS));
+      expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    });
   });
 });
 
@@ -635,11 +721,19 @@ describe('the selector of an auto-made EtcdGuard', () => {
     ['Running', { app: 'etcd', component: 'test' }],
   ] as const;
 
-  test.each(TEST_PODS)('is the same beside a %s pod with the labels %j', async (phase, labels) => {
+  test.each(TEST_PODS)('excludes a %s pod with the labels %j', async (phase, labels) => {
     putTestPod(labels, phase);
     install();
     await advanceSeconds();
-    expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
+    expect(findGuard()).toHaveProperty('spec.selector', ONLY_STATEFUL_PODS);
+    expect(listSelectedPods()).toEqual(PODS);
+  });
+
+  test.each(TEST_PODS)('excludes a %s pod with the labels %j that is created later', async (phase, labels) => {
+    install();
+    await advanceSeconds();
+    putTestPod(labels, phase);
+    await advanceSeconds();
     expect(listSelectedPods()).toEqual(PODS);
   });
 
@@ -705,7 +799,7 @@ describe('the selector of an auto-made EtcdGuard', () => {
       api.calls.length = 0;
       start();
       await advanceSeconds(3_600);
-      expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
+      expect(findGuard()).toHaveProperty('spec.selector', ONLY_STATEFUL_PODS);
       expect([listSelectedPods(), listWrites()]).toEqual([PODS, ['patch etcdguards']]);
     });
 
@@ -716,8 +810,15 @@ describe('the selector of an auto-made EtcdGuard', () => {
       await setStatus({ members });
       start();
       await advanceSeconds(60);
-      expect(findGuard()).toHaveProperty('spec.selector.matchExpressions.0.key', 'job-name');
+      expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
       await setStatus({ members: members.slice(0, 3) });
+      expect(findGuard()).toHaveProperty('spec.selector', ONLY_STATEFUL_PODS);
+    });
+
+    test('no longer excludes a label once the pod that had it is gone', async () => {
+      await writeEarlierSelector('component');
+      start();
+      await advanceSeconds();
       expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
     });
   });

@@ -4,7 +4,6 @@ import { findClusters } from '../../../../src/addons/discovery/clusters.ts';
 import { PLAIN_FLAGS, buildPods, type PodsOptions } from '../pods.ts';
 import { parseBudget } from '../../../../src/objects/kinds.ts';
 
-const IN_A_STATEFUL_SET = { key: 'statefulset.kubernetes.io/pod-name', operator: 'Exists' };
 const NO_JOB = { key: 'job-name', operator: 'DoesNotExist' };
 const SELECTOR = { matchLabels: { app: 'etcd' }, matchExpressions: [NO_JOB] };
 
@@ -20,7 +19,7 @@ test('gives an etcd without a PDB one that keeps its quorum', () => {
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',
     metadata: { name: 'etcd-guard-etcd', namespace: 'default' },
-    spec: { selector: { ...SELECTOR, matchExpressions: [IN_A_STATEFUL_SET] }, minAvailable: '51%' },
+    spec: { selector: SELECTOR, minAvailable: '51%' },
   });
 });
 

@@ -68,8 +68,8 @@ spec:
     matchLabels:
       app: etcd
     matchExpressions:
-      - key: statefulset.kubernetes.io/pod-name
-        operator: Exists
+      - key: job-name
+        operator: DoesNotExist
   minAvailable: 51%
 ---
 `;
@@ -91,8 +91,8 @@ spec:
     matchLabels:
       app: etcd
     matchExpressions:
-      - key: statefulset.kubernetes.io/pod-name
-        operator: Exists
+      - key: job-name
+        operator: DoesNotExist
   policy:
     handOff:
       - Evictions
@@ -198,6 +198,12 @@ describe('etcd-guard init', () => {
       'default/etcd',
       'shop/stock',
     ]);
+  });
+
+  test('takes a name for that of a cluster, if a pod of another cluster has it too', async () => {
+    const other = buildPods(PLAIN_FLAGS, { owner: 'StatefulSet/etcd-2', labels: { app: 'other' } });
+    const { err } = await run(new FakeKubernetes(...buildPods(PLAIN_FLAGS), ...other), { names: ['etcd-2'] });
+    expect(err.match(/^default\/[^:]+/gm)).toStrictEqual(['default/etcd-2']);
   });
 
   test.each<[string, FakeKubernetes, Options, string]>([
