@@ -161,6 +161,21 @@ const ROWS: readonly Row[] = [
         ],
       },
       {
+        title: 'Audit mode: requests that enforcing would deny',
+        description:
+          'Counted since each replica started; dry runs are left out. In audit mode these requests were allowed, and nothing is protected.',
+        kind: 'table',
+        unit: 'none',
+        width: 24,
+        queries: [
+          {
+            // increase() would miss the first request of each series.
+            expr: 'sum by (kind, namespace, guard, reason) (max_over_time(etcdguard_audited_denials_total{namespace=~"$namespace"}[$__range]))',
+            legend: `${GUARD_NAME} {{kind}} {{reason}}`,
+          },
+        ],
+      },
+      {
         title: 'Hand-offs of leadership',
         description: 'The outcome refused means that the cluster could not spare the leader even as a follower.',
         kind: 'timeseries',

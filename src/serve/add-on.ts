@@ -6,6 +6,7 @@ import type { KubernetesApi } from '../kubernetes/api/api.ts';
 import type { ResourceDiscovery } from '../kubernetes/api/discovery.ts';
 import type { ClusterReader } from '../kubernetes/guards/cluster-reader.ts';
 import type { RecordEvent, DecisionRecord } from '../webhook/admission/events.ts';
+import type { Mode } from '../webhook/admission/mode.ts';
 import type { CheckOperator } from '../webhook/admission/operator-lookup.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { Adviser } from '../webhook/admission/validation-webhook.ts';
@@ -36,6 +37,7 @@ interface Hooks extends CommandHooks {
 /** The dependencies passed to an add-on's `serveKubernetes` hook. */
 export interface AddOnContext extends Telemetry {
   readonly config: ServeConfig;
+  readonly mode: Mode;
   readonly api: KubernetesApi & ResourceDiscovery;
   readonly reader: ClusterReader;
   readonly checkOperator: CheckOperator;

@@ -66,6 +66,7 @@ export async function openKubernetesBackend(
   const isRecordedVolume = (namespace: string, uid: string): boolean => controllers.isRecordedVolume(namespace, uid);
   const addOnContext = {
     ...context,
+    mode: config.mode,
     api,
     reader,
     checkOperator,

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { hostname } from 'node:os';
+import { allowEverything } from '../webhook/admission/audit-mode.ts';
 import { createPodReviewHandler } from '../webhook/admission/pod-handler.ts';
-import { PATHS } from '../webhook/admission/review-handler.ts';
+import { PATHS, type ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { CommandContext } from '../cli/context.ts';
 import { reportCommandError } from '../cli/command.ts';
 import type { ServeConfig } from '../cli/options.ts';
@@ -35,6 +36,7 @@ export async function serve(
   { streams, version, stdout, environment, addOns }: ServeDependencies,
 ): Promise<number> {
   const metrics = new Metrics(version);
+  metrics.setAuditMode(config.mode === 'audit');
   const { log, close } = openLog(config, stdout, streams.terminal, metrics);
   try {
     const traces = await openTraces(environment, { version, log });
@@ -69,6 +71,7 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
   const webhook = createWebhookServer(backend, onDecided, rejectionLog, {
     ...context,
     ...accessControl,
+    mode: config.mode,
   });
   const certificate = await manageCertificate(config, backend.certificates ?? null, {
     ...context,
@@ -130,11 +133,12 @@ function createWebhookServer(
   { source, checkOperator, recordEvent, extraHandlers }: Backend,
   recordDecision: (record: DecisionRecord) => void,
   rejectionLog: RejectionLog,
-  { metrics, log, traces, clients }: ServeContext & Pick<Access, 'clients'>,
+  { metrics, log, traces, clients, mode }: ServeContext & Pick<Access, 'clients'> & Pick<ServeConfig, 'mode'>,
 ): WebhookServer {
   const handle = createPodReviewHandler({
     guards: source,
     checkOperator,
+    mode,
     metrics,
     log,
     recordEvent,
@@ -143,9 +147,12 @@ function createWebhookServer(
     monotonicMs: () => performance.now(),
   });
   const handlers = new Map([[PATHS.pods, handle], ...(extraHandlers ?? [])]);
+  // An invalid EtcdGuard is rejected in both modes, so that a trial leaves none behind.
+  const applyMode = (path: string, handler: ReviewHandler): ReviewHandler =>
+    mode === 'audit' && path !== PATHS.advice ? allowEverything(handler) : handler;
   return new WebhookServer({
     clients,
-    handlers: new Map([...handlers].map(([path, handler]) => [path, traces.wrapHandler(handler)])),
+    handlers: new Map([...handlers].map(([path, handler]) => [path, traces.wrapHandler(applyMode(path, handler))])),
     events: {
       onBadRequest(kind) {
         metrics.recordBadRequest();

@@ -24,6 +24,8 @@ export interface DryRunResult {
    * The pod that leadership would be moved to first. Absent if unknown or no hand-off is needed.
    */
   readonly successor?: string;
+  /** Set if the webhook only reported this denial. */
+  readonly isAuditMode?: true;
 }
 
 const WEBHOOK_NOT_CALLED_HINT =
@@ -40,7 +42,8 @@ export function toDryRunResult(
   { guard, mustBeReviewed }: { readonly guard: Guard | null; readonly mustBeReviewed: boolean },
 ): DryRunResult {
   const warnings = answer.kind === 'unanswered' ? [] : answer.warnings;
-  const common = { guard, view: null, via: 'webhook', warnings } as const;
+  const auditMode = answer.kind !== 'allowed' && answer.isAuditMode === true && { isAuditMode: true as const };
+  const common = { guard, view: null, via: 'webhook', warnings, ...auditMode } as const;
   if (answer.kind === 'unanswered') {
     const message = appendAdvice(answer.message);
     return { ...common, decision: 'deny', reason: 'Unverifiable', message };

@@ -52,6 +52,24 @@ export const METRICS = {
     absent: 'Absent while there is no EtcdGuard.',
     labels: { operation: OPERATIONS, reason: DENIAL_REASONS, ...GUARD_LABELS },
   },
+  auditedDenials: {
+    name: 'etcdguard_audited_denials_total',
+    type: 'counter',
+    summary: 'Reviews that were allowed in audit mode, and that enforcing would deny; dry runs are not counted.',
+    absent: 'Each series is absent until its first review.',
+    labels: {
+      kind: ['Pod', 'PersistentVolumeClaim', 'StatefulSet', 'ExclusiveLock'],
+      reason: [...DENIAL_REASONS, 'DataInUse', 'DeletionProtected', 'Locked', 'InternalError'],
+      namespace: 'namespace of the request',
+      guard: 'name of the EtcdGuard or the ExclusiveLock; empty if the review failed',
+    },
+  },
+  auditMode: {
+    name: 'etcdguard_audit_mode',
+    type: 'gauge',
+    summary: '1 if this replica runs in audit mode, in which it denies nothing, else 0.',
+    labels: {},
+  },
   duration: {
     name: 'etcdguard_admission_duration_seconds',
     type: 'histogram',

@@ -32,6 +32,9 @@ interface AdmissionRecord {
 /** The outcome of a hand-off. `refused` means that the request was eligible for a hand-off, but none was attempted. */
 export type HandOffOutcome = (typeof METRICS.handOffs.labels.outcome)[number];
 
+/** What a request in audit mode was for, or `ExclusiveLock` if a lock would deny it. */
+export type AuditedKind = (typeof METRICS.auditedDenials.labels.kind)[number];
+
 const DAY_MS = 86_400_000;
 /** How long a deleted guard's counters are kept, so that every Prometheus scrapes their final values. */
 const KEPT_AFTER_REMOVAL_MS = 3_600_000;
@@ -197,6 +200,14 @@ export class Metrics implements EtcdRequestObserver {
   /** Records whether this replica is the one that writes the status of EtcdGuards. */
   setStatusWriter(isWriter: boolean): void {
     this.#metrics.statusWriter.set(isWriter ? 1 : 0);
+  }
+
+  setAuditMode(isOn: boolean): void {
+    this.#metrics.auditMode.set(isOn ? 1 : 0);
+  }
+
+  recordAuditedDenial(labels: GuardLabels & { readonly kind: AuditedKind; readonly reason: string }): void {
+    this.#metrics.auditedDenials.inc(labels);
   }
 
   recordReviewStarted(): void {

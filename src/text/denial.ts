@@ -29,6 +29,11 @@ export function formatDenial({ why, next, details = '' }: DenialParts): string {
   return lines.filter((line) => line !== '').join('\n');
 }
 
+/** Returns what a denial says before its first step, as a single line. */
+export function getDenialCause(denial: string): string {
+  return toSingleLine(denial.replace(/\sNext: .*/s, ''));
+}
+
 /** Converts a denial message to a single line, with each command in backticks. */
 export function flattenDenial(denial: string): string {
   return toSingleLine(denial.replaceAll(/\n {2}(.+)/g, ' `$1`.'));

@@ -21,6 +21,7 @@ export async function getAdvice(
   const log = createLogger('error', { write: () => undefined });
   const running = serve({
     config,
+    mode: 'enforce',
     api,
     log,
     reader: new ClusterReader({

@@ -14,6 +14,7 @@ const labels = { app: 'etcd' };
 export const ignore = () => undefined;
 /** What handlers and controllers need besides the API server and etcd. */
 export const CONTEXT = {
+  mode: 'enforce' as const,
   log: createLogger('error', { write: ignore }),
   recordEvent: ignore,
   nowMs: () => Date.now(),

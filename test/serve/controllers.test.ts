@@ -19,6 +19,7 @@ async function buildControllers(api: FakeKubernetes, log: Logger) {
   if (config.command !== 'serve') throw new Error('wrong arguments');
   return createControllers({
     config,
+    mode: 'enforce',
     api: Object.assign(api, { listResources: async () => null }),
     readMinorVersion: async () => 34,
     reader: new ClusterReader({

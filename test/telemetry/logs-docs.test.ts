@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import type { Mode } from '../../src/webhook/admission/mode.ts';
 import { createPodReviewHandler } from '../../src/webhook/admission/pod-handler.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
@@ -63,17 +64,19 @@ function collectLogCalls(): ReadonlyMap<string, ReadonlySet<string>> {
 describe('docs/observability.md', () => {
   test("lists exactly the fields of a decision's log line", async () => {
     const fields = new Set<string>();
-    const reviews: readonly (readonly [unknown, Parameters<typeof loadedGuard>[0]?])[] = [
+    const reviews: readonly (readonly [unknown, Parameters<typeof loadedGuard>[0]?, Mode?])[] = [
       [deleteReview('etcd-0')],
       [deleteReview('etcd-1', { dryRun: true })],
       [deleteReview('web-0')],
+      [deleteReview('etcd-0'), { pods: PODS }, 'audit'],
       [imageReview('etcd-1')],
       [deadlineReview('etcd-1')],
       [evictionReview('etcd-0'), { pods: PODS, policy: { handOff: ['Evictions'] } }],
     ];
-    for (const [review, guard = { pods: PODS }] of reviews) {
+    for (const [review, guard = { pods: PODS }, mode = 'enforce'] of reviews) {
       const handle = createPodReviewHandler({
         guards: createSource(new FakeEtcd(PODS), loadedGuard(guard)),
+        mode,
         metrics: new Metrics('test'),
         log: createLogger('debug', {
           write: (line) => {

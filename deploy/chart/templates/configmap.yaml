@@ -581,6 +581,45 @@ data:
         },
         {
           "id": 12,
+          "type": "table",
+          "title": "Audit mode: requests that enforcing would deny",
+          "description": "Counted since each replica started; dry runs are left out. In audit mode these requests were allowed, and nothing is protected.",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${datasource}"
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "none"
+            },
+            "overrides": []
+          },
+          "options": {
+            "showHeader": true
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "sum by (kind, namespace, guard, reason) (max_over_time(etcdguard_audited_denials_total{namespace=~\"$namespace\"}[$__range]))",
+              "legendFormat": "{{ "{{" }}namespace}}/{{ "{{" }}guard}} {{ "{{" }}kind}} {{ "{{" }}reason}}",
+              "instant": true,
+              "range": false,
+              "format": "table"
+            }
+          ],
+          "gridPos": {
+            "x": 0,
+            "y": 26,
+            "w": 24,
+            "h": 8
+          }
+        },
+        {
+          "id": 13,
           "type": "timeseries",
           "title": "Hand-offs of leadership",
           "description": "The outcome refused means that the cluster could not spare the leader even as a follower.",
@@ -620,13 +659,13 @@ data:
           ],
           "gridPos": {
             "x": 0,
-            "y": 26,
+            "y": 34,
             "w": 8,
             "h": 8
           }
         },
         {
-          "id": 13,
+          "id": 14,
           "type": "timeseries",
           "title": "Break-glass",
           "description": "Deletions that were allowed without a check.",
@@ -666,13 +705,13 @@ data:
           ],
           "gridPos": {
             "x": 8,
-            "y": 26,
+            "y": 34,
             "w": 8,
             "h": 8
           }
         },
         {
-          "id": 14,
+          "id": 15,
           "type": "timeseries",
           "title": "Errors, and what was no review",
           "description": "InternalError means that a request was denied because of an error in etcd-guard.",
@@ -712,26 +751,26 @@ data:
           ],
           "gridPos": {
             "x": 16,
-            "y": 26,
+            "y": 34,
             "w": 8,
             "h": 8
           }
         },
         {
-          "id": 15,
+          "id": 16,
           "type": "row",
           "title": "Time",
           "collapsed": false,
           "panels": [],
           "gridPos": {
             "x": 0,
-            "y": 34,
+            "y": 42,
             "w": 24,
             "h": 1
           }
         },
         {
-          "id": 16,
+          "id": 17,
           "type": "timeseries",
           "title": "Reviews: time to the answer",
           "description": "The API server waits until the webhook's timeout, 10 s by default.",
@@ -791,13 +830,13 @@ data:
           ],
           "gridPos": {
             "x": 0,
-            "y": 35,
+            "y": 43,
             "w": 12,
             "h": 8
           }
         },
         {
-          "id": 17,
+          "id": 18,
           "type": "timeseries",
           "title": "Reviews in flight",
           "description": "Reviews in progress at the moment of the scrape.",
@@ -837,13 +876,13 @@ data:
           ],
           "gridPos": {
             "x": 12,
-            "y": 35,
+            "y": 43,
             "w": 12,
             "h": 8
           }
         },
         {
-          "id": 18,
+          "id": 19,
           "type": "timeseries",
           "title": "etcd: requests a second by method and outcome",
           "description": "All clusters together.",
@@ -883,13 +922,13 @@ data:
           ],
           "gridPos": {
             "x": 0,
-            "y": 43,
+            "y": 51,
             "w": 12,
             "h": 8
           }
         },
         {
-          "id": 19,
+          "id": 20,
           "type": "timeseries",
           "title": "etcd: time of a request",
           "description": "Requests with any outcome, including those without a response.",
@@ -949,26 +988,26 @@ data:
           ],
           "gridPos": {
             "x": 12,
-            "y": 43,
+            "y": 51,
             "w": 12,
             "h": 8
           }
         },
         {
-          "id": 20,
+          "id": 21,
           "type": "row",
           "title": "etcd-guard itself",
           "collapsed": false,
           "panels": [],
           "gridPos": {
             "x": 0,
-            "y": 51,
+            "y": 59,
             "w": 24,
             "h": 1
           }
         },
         {
-          "id": 21,
+          "id": 22,
           "type": "stat",
           "title": "Replicas ready",
           "description": "Replicas that are ready to serve admission requests.",
@@ -1023,13 +1062,13 @@ data:
           ],
           "gridPos": {
             "x": 0,
-            "y": 52,
+            "y": 60,
             "w": 4,
             "h": 8
           }
         },
         {
-          "id": 22,
+          "id": 23,
           "type": "stat",
           "title": "Replicas that keep the status",
           "description": "Should be 1. With 0, no replica monitors the etcd clusters.",
@@ -1084,13 +1123,13 @@ data:
           ],
           "gridPos": {
             "x": 4,
-            "y": 52,
+            "y": 60,
             "w": 4,
             "h": 8
           }
         },
         {
-          "id": 23,
+          "id": 24,
           "type": "stat",
           "title": "Certificate expires in",
           "description": "The certificate that each replica serves.",
@@ -1145,13 +1184,13 @@ data:
           ],
           "gridPos": {
             "x": 8,
-            "y": 52,
+            "y": 60,
             "w": 8,
             "h": 8
           }
         },
         {
-          "id": 24,
+          "id": 25,
           "type": "table",
           "title": "Versions",
           "description": "The versions of etcd-guard and Node.js, and how many replicas run them.",
@@ -1184,13 +1223,13 @@ data:
           ],
           "gridPos": {
             "x": 16,
-            "y": 52,
+            "y": 60,
             "w": 8,
             "h": 8
           }
         },
         {
-          "id": 25,
+          "id": 26,
           "type": "timeseries",
           "title": "Memory",
           "description": "The resident memory of each replica.",
@@ -1230,13 +1269,13 @@ data:
           ],
           "gridPos": {
             "x": 0,
-            "y": 60,
+            "y": 68,
             "w": 8,
             "h": 8
           }
         },
         {
-          "id": 26,
+          "id": 27,
           "type": "timeseries",
           "title": "Event loop: 99 % of timers are late by at most",
           "description": "The event loop delay, which adds to the duration of every review.",
@@ -1276,13 +1315,13 @@ data:
           ],
           "gridPos": {
             "x": 8,
-            "y": 60,
+            "y": 68,
             "w": 8,
             "h": 8
           }
         },
         {
-          "id": 27,
+          "id": 28,
           "type": "timeseries",
           "title": "Files that could not be reloaded",
           "description": "The old version stays in use.",
@@ -1322,7 +1361,7 @@ data:
           ],
           "gridPos": {
             "x": 16,
-            "y": 60,
+            "y": 68,
             "w": 8,
             "h": 8
           }

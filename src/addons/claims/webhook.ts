@@ -35,9 +35,14 @@ const ETCD_CLAIM_NAME = /\betcd\b.*-\d+$/;
 
 /** The add-on's entry point. Creates the webhook that reviews deletions of PersistentVolumeClaims. */
 export function serveKubernetes(
-  context: Pick<AddOnContext, 'reader' | 'checkOperator' | 'recordEvent' | 'metrics' | 'log' | 'isRecordedVolume'>,
+  context: Pick<
+    AddOnContext,
+    'reader' | 'checkOperator' | 'recordEvent' | 'metrics' | 'log' | 'isRecordedVolume' | 'mode'
+  >,
 ) {
   const reporter: ObjectReporter = {
+    mode: context.mode,
+    metrics: context.metrics,
     recordEvent: context.recordEvent,
     counter: context.metrics.add(metricDescriptions).claims,
     logVerdict: (fields) => context.log.info(fields, 'decided on a claim'),
@@ -54,12 +59,13 @@ export function serveKubernetes(
       return reportVerdict(reviewId, toObjectRequest(request), verdict, reporter);
     },
     onError({ reviewId, request }, error, message) {
-      reportFailure(toObjectRequest(request), error, reporter);
       const denial = `PersistentVolumeClaim ${request.name} may hold data of etcd. ${message ?? INTERNAL_ERROR_MESSAGE}`;
       const warning = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${describeFailedReview(error)}`;
       // Deny only if the claim appears to be etcd's: a failure of etcd-guard must not block other workloads' claims.
       const isListedInGuardStatus = context.isRecordedVolume(request.namespace, request.claimUid ?? '');
-      return isListedInGuardStatus || isLabelledAsEtcd(request.labels) || ETCD_CLAIM_NAME.test(request.name)
+      const isDenied = isListedInGuardStatus || isLabelledAsEtcd(request.labels) || ETCD_CLAIM_NAME.test(request.name);
+      reportFailure(toObjectRequest(request), error, reporter, isDenied ? denial : undefined);
+      return isDenied
         ? denied(reviewId, { operation: 'delete', message: toSingleLine(denial) })
         : allowed(reviewId, { warnings: [warning] });
     },
@@ -129,6 +135,6 @@ async function reserveClaim(
 }
 
 function toObjectRequest(request: ClaimRequest): ObjectRequest {
-  const object = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', uid: request.claimUid };
+  const object = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', uid: request.claimUid } as const;
   return { ...request, verb: 'Delete', object, logFields: { claim: request.name } };
 }

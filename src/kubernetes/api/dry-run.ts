@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { parseAuditWarning } from '../../webhook/admission/audit-mode.ts';
 import { parseDryRunNotice } from '../../webhook/admission/response.ts';
 import { REASONS, type Operation, type Reason } from '../../decision/situation.ts';
 import { toSingleLine, stripControlCharacters } from '../../text/sanitize.ts';
@@ -15,7 +16,7 @@ export interface DryRunRequest {
   readonly operation: Operation;
 }
 
-/** The result of the whole admission chain, including etcd-guard's webhook. */
+/** The result of the whole admission chain, including etcd-guard's webhook. In audit mode, the result of enforcing. */
 export type DryRunAnswer =
   | {
       readonly kind: 'allowed';
@@ -29,9 +30,10 @@ export type DryRunAnswer =
       readonly reason: Reason | null;
       readonly message: string;
       readonly warnings: readonly string[];
+      readonly isAuditMode?: true;
     }
   /** The request would be denied because a webhook did not answer. */
-  | { readonly kind: 'unanswered'; readonly message: string }
+  | { readonly kind: 'unanswered'; readonly message: string; readonly isAuditMode?: true }
   /** The pod no longer exists. */
   | { readonly kind: 'gone' };
 
@@ -84,8 +86,11 @@ const UID_CONFLICT = /UID in (the )?precondition/i;
 const RBAC_DENIAL = / cannot \w+ resource /;
 
 function parseDryRunResponse(response: ApiReply, { name }: DryRunRequest, action: ApiAction): DryRunAnswer {
+  const warnings = parseWarnings(response);
+  // Enforcing would have denied the request before a later step, such as a PodDisruptionBudget, could.
+  const auditedDenial = findAuditedDenial(warnings);
+  if (auditedDenial !== null) return auditedDenial;
   if (response.status < 300) {
-    const warnings = parseWarnings(response);
     const reasons = warnings.map(parseDryRunNotice);
     return {
       kind: 'allowed',
@@ -101,6 +106,24 @@ function parseDryRunResponse(response: ApiReply, { name }: DryRunRequest, action
   const denial = parseDenial(response, text, causes);
   if (denial === null) throw buildResponseError(action, response);
   return denial;
+}
+
+/** Matches the API server's warning for one of etcd-guard's admission policies, which warn only in audit mode. */
+const POLICY_WARNING = /^Validation failed for ValidatingAdmissionPolicy '[^']*\.etcd-guard\.io' /;
+
+/** Returns the denial that a warning of audit mode stands for, or null if there is no such warning. */
+function findAuditedDenial(allWarnings: readonly string[]): DryRunAnswer | null {
+  const warnings = allWarnings.filter(
+    (warning) => !POLICY_WARNING.test(warning) && (parseAuditWarning(warning) ?? parseDryRunNotice(warning)) === null,
+  );
+  // The API server evaluates policies before it calls webhooks.
+  const byPolicy = allWarnings.find((warning) => POLICY_WARNING.test(warning));
+  if (byPolicy !== undefined) return { kind: 'refused', reason: null, message: byPolicy, warnings, isAuditMode: true };
+  const [audited] = allWarnings.flatMap((warning) => parseAuditWarning(warning) ?? []);
+  if (audited === undefined) return null;
+  if (audited.reason === 'InternalError') return { kind: 'unanswered', message: audited.cause, isAuditMode: true };
+  const reason = REASONS.find((candidate) => candidate === audited.reason) ?? null;
+  return { kind: 'refused', reason, message: audited.cause, warnings, isAuditMode: true };
 }
 
 /** Parses a denial. Returns null if the error did not come from admission. */

@@ -85,8 +85,8 @@ export class EventRecorder {
   /** Adds the occurrence to its series. Returns false if the queue is full. */
   #enqueue(involvedObject: ObjectReference, newEvent: NewEvent): boolean {
     const { kind, namespace, name, uid } = involvedObject;
-    const { type, reason } = newEvent;
-    const key = [kind, namespace, name, uid, type, reason].join('/');
+    const { type, reason, variant } = newEvent;
+    const key = [kind, namespace, name, uid, type, reason, variant].join('/');
     const lastMs = Date.now();
     const entry = this.#entries.get(key) ?? {
       series: {

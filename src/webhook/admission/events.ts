@@ -13,6 +13,8 @@ export interface NewEvent {
   readonly type: 'Normal' | 'Warning';
   /** A CamelCase word from a fixed set. Events with the same object, type and reason count as repeats. */
   readonly reason: string;
+  /** Events whose variants differ don't count as repeats. */
+  readonly variant?: string;
   /** What was done about the request. */
   readonly action: 'Refused' | 'Allowed' | 'MovedLeadership' | 'Discovered';
   /** May have any length; it is reduced to one line when the Event is written. */
@@ -65,6 +67,7 @@ export const EVENT_TYPES = {
   RolloutHeld: 'Warning',
   Locked: 'Warning',
   LockedAllowed: 'Warning',
+  WouldDeny: 'Warning',
 } as const satisfies Record<string, NewEvent['type'] | null> &
   Record<Reason, unknown> &
   Record<DenialReason, 'Warning'>;
@@ -121,16 +124,20 @@ export function buildPodEvents(
 /** Builds the Event for a request that was denied because its review failed. There is none for a dry run. */
 export function buildFailureEvents(request: GuardedRequest, message: string): readonly NewEvent[] {
   if (request.dryRun) return [];
-  const { namespace, name, pod } = request;
   return [
     {
-      involvedObjects: [{ kind: 'Pod', namespace, name, uid: pod?.uid ?? null }],
+      involvedObjects: [toPodReference(request)],
       type: 'Warning',
       reason: 'InternalError',
       action: 'Refused',
       message: `${describeRequest(request)} denied: ${message}`,
     },
   ];
+}
+
+/** Returns the reference to the request's pod. The request for an eviction does not tell the pod's uid. */
+export function toPodReference({ namespace, name, pod }: GuardedRequest): ObjectReference {
+  return { kind: 'Pod', namespace, name, uid: pod?.uid ?? null };
 }
 
 /** Returns the Event reason for a denial. Failed and refused hand-offs get separate reasons: their causes differ. */
@@ -163,7 +170,7 @@ function buildLeadershipMovedEvent(
  * Describes a request, for example `Eviction of etcd-0 by alice`. The noun `Deadline` stands for an update that sets
  * the pod's `activeDeadlineSeconds`.
  */
-function describeRequest({ operation, name, user, restart, activeDeadlineAtMs }: GuardedRequest): string {
+export function describeRequest({ operation, name, user, restart, activeDeadlineAtMs }: GuardedRequest): string {
   const removalNoun = operation === 'delete' ? 'Delete' : 'Eviction';
   const terminationNoun = activeDeadlineAtMs === undefined ? removalNoun : 'Deadline';
   const noun = restart === true ? 'Restart' : terminationNoun;

@@ -1,17 +1,25 @@
 import { flattenDenial } from '../../text/denial.ts';
 import type { Json } from '../../text/json.ts';
 import type { Verdict } from '../../decision/verdict.ts';
-import { getGuardLabels } from '../../telemetry/metrics.ts';
+import { getGuardLabels, type AuditedKind } from '../../telemetry/metrics.ts';
+import {
+  AUDITED_LOG_FIELDS,
+  isAudited,
+  reportAuditedDenial,
+  type AuditedDenial,
+  type AuditSinks,
+} from './audit-mode.ts';
+import type { Mode } from './mode.ts';
 import type { GuardedRequest } from './request.ts';
 import { type ObjectReference, type GuardedCluster, toGuardReference } from './guard-source.ts';
-import { type RecordEvent, type NewEvent, formatUserName, OUTCOMES } from './events.ts';
+import { type NewEvent, formatUserName, OUTCOMES } from './events.ts';
 import { type ReviewId, type ReviewResponse, allowed, denied } from './response.ts';
 
 /** A request for a PersistentVolumeClaim or a StatefulSet, with what logs, metrics and Events need to describe it. */
 export interface ObjectRequest extends Pick<GuardedRequest, 'uid' | 'namespace' | 'name' | 'user' | 'dryRun'> {
   /** The action as Event messages name it, for example `Delete`. */
   readonly verb: string;
-  readonly object: Omit<ObjectReference, 'namespace' | 'name'>;
+  readonly object: Omit<ObjectReference, 'namespace' | 'name'> & { readonly kind: AuditedKind };
   /** Additional fields for the log line. */
   readonly logFields: Json;
   /** Additional labels for the counter. */
@@ -19,10 +27,10 @@ export interface ObjectRequest extends Pick<GuardedRequest, 'uid' | 'namespace' 
 }
 
 /** The log, Event recorder and counter for reviews of one kind of object. */
-export interface ObjectReporter {
+export interface ObjectReporter extends AuditSinks {
+  readonly mode: Mode;
   readonly logVerdict: (fields: Json) => void;
   readonly logFailure: (fields: Json) => void;
-  readonly recordEvent: RecordEvent;
   readonly counter: { inc(labels: Readonly<Record<string, string>>): void };
 }
 
@@ -40,35 +48,71 @@ export function reportVerdict(
   reviewId: ReviewId,
   request: ObjectRequest,
   verdict: ObjectVerdict,
-  { logVerdict, recordEvent, counter }: ObjectReporter,
+  reporter: ObjectReporter,
 ): ReviewResponse {
-  const { kind: decision, reason, message, warnings, clusters, eventType } = verdict;
-  const { namespace, name, verb, object, user, dryRun } = request;
+  const { kind: decision, reason, message, warnings, clusters } = verdict;
   const [{ guard }] = clusters;
   const audit = { decision, reason, guard: `${guard.namespace}/${guard.name}` };
-  logVerdict({ ...buildLogFields(request), ...audit, message: flattenDenial(message) });
-  if (!dryRun) counter.inc({ ...request.metricLabels, decision, reason, ...getGuardLabels(guard) });
-  if (!dryRun && (decision === 'deny' || eventType !== undefined)) {
-    const { action, word } = OUTCOMES[decision];
-    recordEvent({
-      involvedObjects: [{ ...object, namespace, name }, ...clusters.map(toGuardReference)],
-      type: eventType ?? 'Warning',
-      reason,
-      action,
-      message: `${verb} of ${object.kind} ${name} by ${formatUserName(user.name)} ${word}: ${message}`,
-    });
-  }
+  const audited = isAudited(decision, reporter.mode);
+  const outcome = audited ? AUDITED_LOG_FIELDS : { decision };
+  reporter.logVerdict({ ...buildLogFields(request), ...audit, ...outcome, message: flattenDenial(message) });
+  const labels = { ...request.metricLabels, decision: outcome.decision, reason, ...getGuardLabels(guard) };
+  if (!request.dryRun) reporter.counter.inc(labels);
+  if (audited) reportAuditedDenial(toAuditedDenial(request, verdict), reporter);
+  else recordVerdictEvent(request, verdict, reporter);
   // Every verb is denied as a 'delete', so that the client gets a final 403 and not the 429 that asks for a retry.
   return decision === 'allow'
     ? allowed(reviewId, { warnings, audit })
     : denied(reviewId, { operation: 'delete', message, warnings, audit });
 }
 
-/** Logs and counts a request whose review failed. */
-export function reportFailure(request: ObjectRequest, error: unknown, reporter: ObjectReporter): void {
-  reporter.logFailure({ ...buildLogFields(request), err: error });
+function recordVerdictEvent(request: ObjectRequest, verdict: ObjectVerdict, { recordEvent }: ObjectReporter): void {
+  const { kind: decision, reason, message, clusters, eventType } = verdict;
+  if (request.dryRun || (decision === 'allow' && eventType === undefined)) return;
+  const { action, word } = OUTCOMES[decision];
+  recordEvent({
+    involvedObjects: listInvolvedObjects(request, clusters),
+    type: eventType ?? 'Warning',
+    reason,
+    action,
+    message: `${describeRequest(request)} ${word}: ${message}`,
+  });
+}
+
+/** Logs and counts a request whose review failed. `denial` is the message to the caller, if the request is denied. */
+export function reportFailure(request: ObjectRequest, error: unknown, reporter: ObjectReporter, denial?: string): void {
+  const audited = denial !== undefined && reporter.mode === 'audit';
+  reporter.logFailure({ ...buildLogFields(request), ...(audited && AUDITED_LOG_FIELDS), err: error });
   const failure = { decision: 'error', reason: 'InternalError', ...getGuardLabels(null) };
   if (!request.dryRun) reporter.counter.inc({ ...request.metricLabels, ...failure });
+  if (audited) reportAuditedDenial(toAuditedDenial(request, { ...failure, message: denial, clusters: [] }), reporter);
+}
+
+function toAuditedDenial(
+  request: ObjectRequest,
+  { reason, message, clusters }: Pick<ObjectVerdict, 'reason' | 'message'> & { clusters: readonly GuardedCluster[] },
+): AuditedDenial {
+  return {
+    kind: request.object.kind,
+    namespace: request.namespace,
+    guard: clusters[0]?.guard.name ?? null,
+    reason,
+    message,
+    description: describeRequest(request),
+    involvedObjects: listInvolvedObjects(request, clusters),
+    dryRun: request.dryRun,
+  };
+}
+
+function listInvolvedObjects(
+  { object, namespace, name }: ObjectRequest,
+  clusters: readonly GuardedCluster[],
+): readonly ObjectReference[] {
+  return [{ ...object, namespace, name }, ...clusters.map(toGuardReference)];
+}
+
+function describeRequest({ verb, object, name, user }: ObjectRequest): string {
+  return `${verb} of ${object.kind} ${name} by ${formatUserName(user.name)}`;
 }
 
 function buildLogFields({ uid, namespace, logFields, user, dryRun }: ObjectRequest): Json {

@@ -3,7 +3,15 @@ import { isEligibleForHandOff } from '../../decision/callers.ts';
 import type { Reason } from '../../decision/situation.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { HandOffOutcome, Metrics } from '../../telemetry/metrics.ts';
-import { buildFailureEvents, buildPodEvents, type RecordEvent, type DecisionRecord } from './events.ts';
+import { AUDITED_LOG_FIELDS, isAudited, reportAuditedDenial, type AuditedDenial } from './audit-mode.ts';
+import {
+  buildFailureEvents,
+  buildPodEvents,
+  describeRequest,
+  toPodReference,
+  type RecordEvent,
+  type DecisionRecord,
+} from './events.ts';
 import { createDeadline, OutOfTimeError } from './deadline.ts';
 import { GuardSourceError } from './guard-source.ts';
 import {
@@ -61,9 +69,9 @@ function finishReview(
   const { reviewId, request } = review;
   const { verdict, guard } = result;
   const response = buildVerdictResponse(reviewId, request, result);
-  const { kind: decision, reason } = verdict;
-  const durationMs = recordMetrics(review, { guard, decision, reason }, context);
-  const outcome = getHandOffOutcome(request, result);
+  const decision = isAudited(verdict.kind, context.mode) ? 'allow' : verdict.kind;
+  const durationMs = recordMetrics(review, { guard, decision, reason: verdict.reason }, context);
+  const outcome = context.mode === 'audit' ? null : getHandOffOutcome(request, result);
   if (outcome !== null) context.metrics.recordHandOff(guard, outcome);
   reportSafely(context, () => reportDecision(request, result, { outcome, durationMs }, context));
   return result.onLostNode === false ? response : withRetry(response, request.retryAfterSeconds);
@@ -79,9 +87,11 @@ function failReview(
   const failure = { guard: null, decision: 'error', reason: 'InternalError' } as const;
   recordMetrics(review, failure, context);
   reportSafely(context, () => {
-    context.log.error({ ...getLogFields(request), err: error }, 'could not decide');
+    const audited = context.mode === 'audit';
+    context.log.error({ ...getLogFields(request), ...(audited && AUDITED_LOG_FIELDS), err: error }, 'could not decide');
     context.recordDecision?.({ ...getRecordFields(request), ...failure, message });
-    for (const event of buildFailureEvents(request, message)) context.recordEvent(event);
+    if (audited) reportAudited(request, { ...failure, message, involvedObjects: [toPodReference(request)] }, context);
+    else for (const event of buildFailureEvents(request, message)) context.recordEvent(event);
   });
   // Code 500 would end the whole drain, also for a pod that is no etcd.
   if (request.operation === 'eviction' && !request.dryRun && isTransientFailure(error))
@@ -137,12 +147,13 @@ function reportDecision(
   context: PodHandlerContext,
 ): void {
   const { log } = context;
-  const { verdict, guard } = result;
+  const { verdict, guard, involvedObjects } = result;
   const { kind: decision, reason, message } = verdict;
+  const audited = isAudited(decision, context.mode);
   const fields = {
     ...getLogFields(request),
     guard: guard === null ? null : `${guard.namespace}/${guard.name}`,
-    decision,
+    ...(audited ? AUDITED_LOG_FIELDS : { decision }),
     reason,
     ...(outcome !== null && { handOff: outcome }),
     ...(shouldLogMessage(verdict) && { member: verdict.member, message: flattenDenial(message) }),
@@ -155,7 +166,17 @@ function reportDecision(
   }
   log.info(fields, 'decided');
   context.recordDecision?.({ ...getRecordFields(request), guard, decision, reason, message });
-  for (const event of buildPodEvents(request, result, outcome)) context.recordEvent(event);
+  if (audited) reportAudited(request, { guard: guard.name, reason, message, involvedObjects }, context);
+  else for (const event of buildPodEvents(request, result, outcome)) context.recordEvent(event);
+}
+
+function reportAudited(
+  request: GuardedRequest,
+  denial: Pick<AuditedDenial, 'guard' | 'reason' | 'message' | 'involvedObjects'>,
+  context: PodHandlerContext,
+): void {
+  const { namespace, dryRun } = request;
+  reportAuditedDenial({ ...denial, kind: 'Pod', namespace, description: describeRequest(request), dryRun }, context);
 }
 
 /** Runs a callback that logs or records Events, and catches its errors so that they can't change the response. */

@@ -11,7 +11,9 @@ export interface ReviewId {
  * Annotations for the API server's audit log. The API server may review one request twice and does not overwrite an
  * annotation, so the values should be the same in both reviews.
  */
-export type AuditAnnotations = Partial<Readonly<Record<'decision' | 'reason' | 'guard' | 'member' | 'lock', string>>>;
+export type AuditAnnotations = Partial<
+  Readonly<Record<'decision' | 'reason' | 'guard' | 'member' | 'lock' | 'would-deny', string>>
+>;
 
 /** Optional parts of any response: kubectl shows `warnings`, and `audit` goes to the audit log. */
 export interface ResponseExtras {
@@ -44,7 +46,7 @@ export function isReviewResponse(body: unknown): body is ReviewResponse {
  * The maximum length of a warning in UTF-16 code units. The API server truncates each warning to 256 runes if all
  * warnings together are too long. A string never has more runes than code units, so this limit is safe.
  */
-const MAX_WARNING_UNITS = 256;
+export const MAX_WARNING_UNITS = 256;
 
 /** Builds a response that allows the request. */
 export function allowed(reviewId: ReviewId, extras: ResponseExtras = {}): ReviewResponse {

@@ -2,8 +2,9 @@ import { allMembersAnswer, type ClusterView, countAllowedDisruptions } from '../
 import { needsSuccessor, decide, getClusterView, getViewForTarget } from '../../decision/decide.ts';
 import { withReadResults } from '../../decision/read-results.ts';
 import type { DataRetention, Evidence, Guard, HandOffState, Obstacle, Situation } from '../../decision/situation.ts';
-import type { HandOffStep, Verdict } from '../../decision/verdict.ts';
+import type { Decision, HandOffStep, Verdict } from '../../decision/verdict.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import { assumeTransfer } from './assumed-transfer.ts';
 import { withDeadline, type Deadline } from './deadline.ts';
 import { hasLostVoters } from './expected-voters.ts';
 import {
@@ -16,6 +17,7 @@ import {
 } from './guard-source.ts';
 import { LastKnownState } from './last-known-state.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
+import type { Mode } from './mode.ts';
 import { OperatorLookup, type CheckOperator } from './operator-lookup.ts';
 import type { GuardedRequest } from './request.ts';
 import { buildReservation, persistReservation } from './reservation.ts';
@@ -45,6 +47,8 @@ export interface PodReviewContext {
   readonly nowMs: () => number;
   /** Absent on the command line, whose reviews are dry runs and write nothing. */
   readonly log?: Logger;
+  /** The default is `enforce`. */
+  readonly mode?: Mode;
 }
 
 /**
@@ -154,7 +158,7 @@ class PodReview implements PodReviewKind {
   }
 
   decide(situation: Situation, snapshot: GuardedTarget): ReturnType<PodReviewKind['decide']> {
-    const decision = decide(situation);
+    const decision = this.#decideInMode(situation);
     if (decision.kind === 'ask' || decision.kind === 'prove') return decision;
     if (decision.kind === 'handOff') {
       return { kind: 'custom', run: (cluster) => this.#handOff(decision, cluster, situation) };
@@ -192,6 +196,12 @@ class PodReview implements PodReviewKind {
       ([pod, answer]) => pod !== target.name && answer.kind === 'silent' && answer.isStopped === true,
     );
     return isAnotherPodStopped && countAllowedDisruptions(view) === 0;
+  }
+
+  #decideInMode(situation: Situation): Decision {
+    const decision = decide(situation);
+    const skipsTransfer = decision.kind === 'handOff' && this.#context.mode === 'audit';
+    return skipsTransfer ? decide(assumeTransfer(situation, decision)) : decision;
   }
 
   async #handOff(step: HandOffStep, cluster: GuardedCluster, situation: Situation): Promise<Situation | 'reread'> {

@@ -4,7 +4,7 @@ import { reset, testNeededObject, type Webhook } from '../../kubernetes/members/
 
 const CLAIMS: Webhook = {
   kind: 'PersistentVolumeClaim',
-  create: (context) => serveKubernetes({ ...context, isRecordedVolume: () => false }).handle,
+  create: (context) => serveKubernetes({ ...context, mode: 'enforce', isRecordedVolume: () => false }).handle,
 };
 
 beforeEach(reset);

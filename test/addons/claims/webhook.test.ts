@@ -79,6 +79,7 @@ async function answerTo(
   username = 'jane',
 ): Promise<Answer> {
   const { handle } = serveKubernetes({
+    mode: 'enforce',
     reader: by,
     checkOperator: () => Promise.reject(new Error('no custom resource owns these claims')),
     isRecordedVolume: (_namespace, uid) => watchedVolumes.includes(uid),

@@ -72,6 +72,7 @@ async function answerTo(request: object): Promise<readonly string[]> {
     onView: () => undefined,
   });
   const { handle } = serveKubernetes({
+    mode: 'enforce',
     reader,
     metrics,
     recordEvent: (one) => void recordedEvents.push(one),

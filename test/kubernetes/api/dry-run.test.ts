@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { formatAuditWarning } from '../../../src/webhook/admission/audit-mode.ts';
 import { formatDryRunNotice, allowed, denied, errored } from '../../../src/webhook/admission/response.ts';
 
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
@@ -176,5 +177,50 @@ test('keeps the line breaks of a refusal by etcd-guard, but not those of other w
   expect(await getAnswer(buildRefusal(ours))).toMatchObject({ message: refusal.message });
   expect(await getAnswer(buildRefusal(denied(REVIEW_ID, refusal)))).toMatchObject({
     message: 'No. Next: wait',
+  });
+});
+
+describe('a dry run in audit mode gives the answer of enforcing', () => {
+  const POLICY = `Validation failed for ValidatingAdmissionPolicy 'leader-floor.etcd-guard.io' with binding 'b': etcd-0 leads`;
+  const BUDGET = { kind: 'Status', message: 'Cannot evict pod', details: { causes: [{ reason: 'DisruptionBudget' }] } };
+  const audited = (reason: string): string => formatAuditWarning(reason, 'The cause.\nNext: retry.');
+  const toHeaders = (...warnings: readonly string[]) => ({
+    warning: warnings.map((text) => `299 - "${text}"`).join(', '),
+  });
+  const refused = { kind: 'refused', message: 'The cause.', warnings: [], isAuditMode: true };
+
+  test.each<[string, ApiReply, object]>([
+    [
+      'for the leader',
+      buildReply(200, {}, toHeaders(audited('LeaderProtected'), 'one more')),
+      { ...refused, reason: 'LeaderProtected', warnings: ['one more'] },
+    ],
+    [
+      'if a PodDisruptionBudget denies the request afterwards',
+      buildReply(429, BUDGET, toHeaders(audited('Unverifiable'))),
+      { ...refused, reason: 'Unverifiable' },
+    ],
+    [
+      'for a locked follower',
+      buildReply(200, {}, toHeaders(formatDryRunNotice('etcd-0', 'Spared'), audited('Locked'))),
+      { ...refused, reason: null },
+    ],
+    [
+      'after an error',
+      buildReply(200, {}, toHeaders(audited('InternalError'))),
+      { kind: 'unanswered', message: 'The cause.', isAuditMode: true },
+    ],
+    [
+      'if the fallback policy warns while etcd-guard is down',
+      buildReply(200, {}, toHeaders(POLICY)),
+      { ...refused, reason: null, message: POLICY },
+    ],
+    [
+      "but not for another product's policy",
+      buildReply(200, {}, toHeaders(POLICY.replace('etcd-guard.io', 'example.com'))),
+      { kind: 'allowed', reason: null, warnings: [POLICY.replace('etcd-guard.io', 'example.com')] },
+    ],
+  ])('%s', async (_case, reply, expected) => {
+    expect(await getAnswer(reply)).toStrictEqual(expected);
   });
 });

@@ -1,3 +1,9 @@
+import {
+  AUDITED_LOG_FIELDS,
+  isAudited,
+  reportAuditedDenial,
+  type AuditedDenial,
+} from '../../../webhook/admission/audit-mode.ts';
 import { getReadTimeoutMs } from '../../../webhook/admission/deadline.ts';
 import { formatUserName, type NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
@@ -22,12 +28,12 @@ const FLUSH_TIMEOUT_MS = 2_000;
 const INTERNAL_ERROR_MESSAGE =
   'etcd-guard failed to check this request against the ExclusiveLocks here, so it is denied. Next: retry; its log has the cause.';
 
-type LocksContext = Pick<AddOnContext, 'recordEvent' | 'metrics' | 'log'> & {
+type LocksContext = Pick<AddOnContext, 'recordEvent' | 'metrics' | 'log' | 'mode'> & {
   readonly api: KubernetesApi;
 };
 
 /** Builds the webhook that evaluates changes against the ExclusiveLocks of their namespace. */
-export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
+export function serveLocks({ api, metrics, log, recordEvent, mode }: LocksContext) {
   const countDenial = createDenialCounter(metrics);
   const denials = new DenialRecorder(api, (error, dropped) =>
     log.warn({ err: error, denials: dropped }, 'the status of a lock lacks some denials'),
@@ -35,12 +41,15 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
   const logFailure = (fields: Json): void => log.error(fields, 'could not judge by ExclusiveLocks');
 
   function report(change: Change, verdict: LockVerdict): void {
-    const { kind: decision, reason, lock } = verdict;
+    const { kind: decision, reason, message, lock } = verdict;
+    const audited = isAudited(decision, mode);
     const lockNames = verdict.locks.map(({ name }) => name);
-    const fields = { ...buildLogFields(change), decision, reason };
+    const fields = { ...buildLogFields(change), decision, reason, ...(audited && AUDITED_LOG_FIELDS) };
     // Most changes match no lock, and kubelets make such changes constantly.
     if (lockNames.length === 0) log.debug(fields, 'decided by locks');
     else log.info({ ...fields, locks: lockNames }, 'decided by locks');
+    if (audited)
+      return reportAuditedDenial(toAuditedDenial(change, lock, reason, message ?? ''), { metrics, recordEvent });
     for (const event of buildEvents(change, verdict)) recordEvent(event);
     const { operation, location, user, dryRun } = change;
     if (decision === 'allow' || lock === null || dryRun) return;
@@ -62,9 +71,13 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
         ? allowed(reviewId, { warnings: [...warnings, ...request.specWarnings], audit })
         : denied(reviewId, { operation: 'delete', message, warnings, audit });
     },
-    onError({ reviewId, request }, error, message) {
-      logFailure({ ...buildLogFields(request.change), err: error });
-      return errored(reviewId, message ?? INTERNAL_ERROR_MESSAGE);
+    onError({ reviewId, request: { change } }, error, message) {
+      const denial = message ?? INTERNAL_ERROR_MESSAGE;
+      const audited = mode === 'audit';
+      logFailure({ ...buildLogFields(change), ...(audited && AUDITED_LOG_FIELDS), err: error });
+      if (audited)
+        reportAuditedDenial(toAuditedDenial(change, null, 'InternalError', denial), { metrics, recordEvent });
+      return errored(reviewId, denial);
     },
     onMalformed: (error) => logFailure({ err: new ExpectedError(error) }),
   });
@@ -102,8 +115,7 @@ export function buildEvents(change: Change, verdict: LockVerdict): readonly NewE
   const { reason, message, warnings, lock } = verdict;
   const needsEvent = reason === 'Locked' || reason === 'Warned';
   if (change.dryRun || lock === null || !needsEvent) return [];
-  const { operation, location, user } = change;
-  const summary = `${operation} of ${formatResourceWithSubresource(change)} ${location.name} by ${formatUserName(user.name)}`;
+  const summary = describeChange(change);
   const common = { involvedObjects: listEventObjects(change, lock), type: 'Warning' } as const;
   if (message !== null) {
     const deniedMessage = `${summary} denied: ${message}`;
@@ -113,15 +125,29 @@ export function buildEvents(change: Change, verdict: LockVerdict): readonly NewE
   return [{ ...common, reason: 'LockedAllowed', action: 'Allowed', message: warningMessage }];
 }
 
-function listEventObjects({ object, location }: Change, lock: Lock): readonly ObjectReference[] {
-  const { namespace, name } = location;
-  const lockReference: ObjectReference = {
-    apiVersion: API_VERSION,
+/** `lock` is null if the review failed. */
+function toAuditedDenial(change: Change, lock: Lock | null, reason: string, message: string): AuditedDenial {
+  return {
     kind: 'ExclusiveLock',
-    namespace: lock.namespace,
-    name: lock.name,
-    uid: lock.uid,
+    namespace: change.location.namespace,
+    guard: lock?.name ?? null,
+    reason,
+    message,
+    description: describeChange(change),
+    involvedObjects: listEventObjects(change, lock),
+    dryRun: change.dryRun,
   };
+}
+
+function describeChange(change: Change): string {
+  const { operation, location, user } = change;
+  return `${operation} of ${formatResourceWithSubresource(change)} ${location.name} by ${formatUserName(user.name)}`;
+}
+
+function listEventObjects({ object, location }: Change, lock: Lock | null): readonly ObjectReference[] {
   // An object that is still being created can't have Events.
-  return object === null ? [lockReference] : [{ ...object, namespace, name }, lockReference];
+  const changed = object === null ? [] : [{ ...object, namespace: location.namespace, name: location.name }];
+  if (lock === null) return changed;
+  const { namespace, name, uid } = lock;
+  return [...changed, { apiVersion: API_VERSION, kind: 'ExclusiveLock', namespace, name, uid }];
 }

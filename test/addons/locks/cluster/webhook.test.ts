@@ -28,6 +28,7 @@ function handler(locks: readonly KubernetesObject[] = [lockObject({ reason: REAS
     else told.failed.push(err.message);
   };
   const { handle, close } = serveLocks({
+    mode: 'enforce',
     api,
     metrics: new Metrics('test'),
     log: createLogger('debug', { write }),
