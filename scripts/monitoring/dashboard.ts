@@ -363,7 +363,9 @@ export function buildDashboard(): string {
 export function listQueries(): readonly string[] {
   return ROWS.flatMap(({ panels }) => panels)
     .flatMap((panel) => panel.queries)
-    .map(({ expr }) => expr.replaceAll('$__rate_interval', '1m').replaceAll(/"\$(?:namespace|guard)"/g, '".*"'));
+    .map(({ expr }) =>
+      expr.replaceAll(/\$__(?:rate_interval|range)/g, '1m').replaceAll(/"\$(?:namespace|guard)"/g, '".*"'),
+    );
 }
 
 function buildVariables(): readonly unknown[] {

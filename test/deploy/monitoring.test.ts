@@ -171,7 +171,7 @@ describe('the dashboard', () => {
     const targets = panels.flatMap((panel) => panel.targets);
     expect(targets).toHaveLength(listQueries().length);
     for (const { expr, legendFormat } of targets) {
-      const { groupings } = parseExpression(expr.replaceAll('$__rate_interval', '5m'));
+      const { groupings } = parseExpression(expr.replaceAll(/\$__(?:rate_interval|range)/g, '5m'));
       const left = groupings.length === 0 ? TARGET : groupings;
       for (const [, label] of legendFormat.matchAll(/\{\{(\w+)\}\}/g)) expect(left).toContain(label);
     }

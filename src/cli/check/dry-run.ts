@@ -3,6 +3,8 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Via } from '../options.ts';
 import type { Guard, Operation } from '../../decision/situation.ts';
 import { formatNames } from '../../decision/messages/format.ts';
+import { ApiError, orApiError } from '../../kubernetes/api/api.ts';
+import { guardsIn, parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
 import { readProtection } from '../../kubernetes/guards/unprotected-pods.ts';
@@ -13,6 +15,7 @@ import {
   reviewLocally,
   overrideIfUnprotected,
 } from '../../status/dry-run.ts';
+import { getRecordedMode } from '../../status/mode.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { describeError, isKubernetesError } from '../command.ts';
 import { READ_TIMEOUT_MS } from '../guards/guards.ts';
@@ -83,7 +86,20 @@ export async function dryRunPod(request: DryRunRequest): Promise<DryRunResult | 
     dryRunInKubernetes(request, api),
     readProtection(api, pod.namespace, discoverWebhookScope(api), podsToMatch),
   ]);
-  return result === null ? null : overrideIfUnprotected(result, pod.name, protectionGap);
+  if (result === null) return null;
+  const verdict = overrideIfUnprotected(result, pod.name, protectionGap);
+  if (verdict.decision === 'deny' && (await isInAuditMode(verdict, api))) request.printNote(AUDIT_MODE_NOTE);
+  return verdict;
+}
+
+const AUDIT_MODE_NOTE =
+  'etcd-guard: this installation is in audit mode, and denies nothing. The result shows what enforcing would do.\n';
+
+/** True if the webhook only reported the denial, or if the status of the pod's EtcdGuard shows audit mode. */
+async function isInAuditMode({ isAuditMode, guard }: DryRunResult, api: CommandApi): Promise<boolean> {
+  if (isAuditMode === true || guard === null) return isAuditMode === true;
+  const object = await orApiError(api.get(guardsIn(guard.namespace), guard.name, READ_TIMEOUT_MS));
+  return object !== null && !(object instanceof ApiError) && getRecordedMode(parseGuardStatus(object)) === 'audit';
 }
 
 function dryRunInKubernetes(request: DryRunRequest, api: CommandApi): Promise<DryRunResult | null> {

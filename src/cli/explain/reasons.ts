@@ -136,6 +136,11 @@ const OTHER_REASONS: Explanations = {
     'leadership was transferred (Event)',
     'The caller is listed in policy.handOff, so etcd-guard transferred leadership first, and then checked the pod as a follower. `etcd-guard handoff` records this Event too.',
   ],
+  WouldDeny: [
+    'allowed in audit mode (Event)',
+    'etcd-guard is in audit mode, so it allowed a request that it would deny when enforcing. The message has the reason of that denial in parentheses.',
+    'Look up that reason. Before you switch to enforcing, make sure that the caller can handle the denial (docs/audit-mode.md).',
+  ],
   UnverifiableAllowed: [
     'allowed by policy (Event)',
     "etcd-guard could not determine the state of the cluster, and allowed the deletion without a check. Either policy.unknown is Allow or AllowUntilSeen, or the cluster's only member hangs and policy.quorum is Warn.",

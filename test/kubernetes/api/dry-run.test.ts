@@ -180,13 +180,17 @@ test('keeps the line breaks of a refusal by etcd-guard, but not those of other w
   });
 });
 
+function audited(reason: string): string {
+  return formatAuditWarning(reason, 'The cause.\nNext: retry.');
+}
+
+function toHeaders(...warnings: readonly string[]): ApiReply['headers'] {
+  return { warning: warnings.map((text) => `299 - "${text}"`).join(', ') };
+}
+
 describe('a dry run in audit mode gives the answer of enforcing', () => {
   const POLICY = `Validation failed for ValidatingAdmissionPolicy 'leader-floor.etcd-guard.io' with binding 'b': etcd-0 leads`;
   const BUDGET = { kind: 'Status', message: 'Cannot evict pod', details: { causes: [{ reason: 'DisruptionBudget' }] } };
-  const audited = (reason: string): string => formatAuditWarning(reason, 'The cause.\nNext: retry.');
-  const toHeaders = (...warnings: readonly string[]) => ({
-    warning: warnings.map((text) => `299 - "${text}"`).join(', '),
-  });
   const refused = { kind: 'refused', message: 'The cause.', warnings: [], isAuditMode: true };
 
   test.each<[string, ApiReply, object]>([

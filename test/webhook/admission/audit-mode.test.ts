@@ -45,13 +45,13 @@ function createWebhook(mode: Mode, options: { readonly policy?: Partial<Policy>;
     events,
     lines,
     listReservations: () => source.guards[0]?.clusterFor('').reservations ?? [],
-    async send(review: unknown) {
+    send: async (review: unknown) => {
       const { body } = await handle(review, { timeoutMs: 30_000, arrivedAtMs: performance.now() });
       if (!isReviewResponse(body)) throw new Error('the reply is no review');
       return body.response;
     },
     /** Returns the series of counters that are above zero. */
-    async listCounts() {
+    listCounts: async () => {
       const { body } = await metrics.renderExposition('');
       return body.split('\n').filter((line) => /^etcdguard_\w+_total\{.*\} [1-9]/.test(line));
     },
@@ -112,7 +112,7 @@ describe('in audit mode', () => {
     const { send, etcd, events, listCounts, listReservations } = createWebhook('audit', { policy });
     const { uid: _uid, ...expected } = await enforcing.send(evictionReview('etcd-0'));
     expect(enforcing.etcd.moves).toHaveLength(1);
-    for (const _attempt of [1, 2]) {
+    for (let attempt = 0; attempt < 2; attempt += 1) {
       expect(await send(evictionReview('etcd-0'))).toStrictEqual({ ...expected, uid: expect.any(String) });
       expect(listReservations()).toMatchObject([{ pod: 'etcd-0', reason: 'Spared', handOffTo: null }]);
     }
@@ -167,7 +167,7 @@ function evaluate({ situation, answers, proof }: Scene): readonly [Verdict | Han
 }
 
 describe('for random clusters', () => {
-  const results = fc.sample(scenes, 3_000).map(evaluate);
+  const results = fc.sample(scenes, { numRuns: 3_000, seed: 1 }).map(evaluate);
 
   test('the warning has the reason and a cause within 256 characters, and no command', () => {
     const denials = results.flatMap(([decision]) => (decision.kind === 'deny' ? [decision] : []));
@@ -184,8 +184,10 @@ describe('for random clusters', () => {
 
   test('a transfer that is only assumed leads to an allow, as a dry run of it does', () => {
     const transfers = results.flatMap(([step, situation]) => (step.kind === 'handOff' ? [{ step, situation }] : []));
-    expect(transfers.length).toBeGreaterThan(10);
-    for (const { step, situation } of transfers) {
+    // If the data is lost with the pod, the decision also compares raft indexes, which are arbitrary here.
+    const withDataKept = transfers.filter(({ situation }) => situation.target.data.kind === 'retained');
+    expect(withDataKept.length).toBeGreaterThan(3);
+    for (const { step, situation } of withDataKept) {
       const { reason } = Object(decide({ ...situation, request: { ...situation.request, dryRun: true } }));
       expect(decide(assumeTransfer(situation, step))).toMatchObject({ kind: 'allow', reason });
     }
