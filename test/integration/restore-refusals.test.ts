@@ -26,19 +26,31 @@ const KUBECTL = `case "$*" in
   *) echo "$* $(cat)" >>changes; exit 1 ;;
 esac`;
 
+/** Goes in front of KUBECTL. The first ephemeral container fails, and has $LOG as its log. */
+const FAILING_CONTAINER = String.raw`case "$*" in
+  *' logs '*) echo "$LOG"; exit ;;
+  *ephemeralcontainers*)
+    name="$(sed 's/.*"ephemeralContainers":\[{"name":\("[^"]*"\).*/\1/')"
+    status='{"name":'"$name"',"state":{"terminated":{"exitCode":1,"reason":"Error"}}}'
+    sed 's/"status":{/&"ephemeralContainerStatuses":['"$status"'],/' pods >failed; mv failed pods; exit ;;
+esac
+`;
+
 interface World {
+  readonly kubectl?: string;
   readonly metadata?: object;
   readonly env?: Readonly<Record<string, string>>;
   /** The content of `my file`. */
   readonly file?: Buffer | string;
 }
 
-async function run([program = '', ...args]: readonly string[], { metadata, env, file = '' }: World = {}) {
+async function run([program = '', ...args]: readonly string[], world: World = {}) {
+  const { kubectl = KUBECTL, metadata, env, file = '' } = world;
   const directory = await createTemporaryDirectory('restore');
   onTestFinished(() => directory.remove());
   const statefulset = JSON.stringify(buildStatefulSet({ replicas: 1 }, metadata));
   const pods = JSON.stringify({ items: [buildPod('kv-0')] });
-  const files = { kubectl: KUBECTL, changes: '', statefulset, pods, 'my file': file };
+  const files = { kubectl, changes: '', statefulset, pods, 'my file': file };
   for (const [name, content] of Object.entries(files)) await writeFile(join(directory.path, name), content);
   const { exitCode, all } = await execa(program, args, {
     cwd: directory.path,
@@ -95,6 +107,14 @@ test('each call names the context, so that a switch in another terminal changes 
   const { changes } = await run(FROM);
   expect(changes).toContain('--as=sre --context=production -n shop replace');
 });
+
+test.each(['No space left on device', 'Disk quota exceeded', 'Quota exceeded'])(
+  'a volume is full if the copy of busybox fails with "%s"',
+  async (message) => {
+    const world = { kubectl: FAILING_CONTAINER + KUBECTL, env: { LOG: `cp: write error: ${message}` } };
+    expect(await run(FROM, world)).toEqual(refusal(1, 'the volume of kv-0 is full'));
+  },
+);
 
 test('a missing kubectl is named', async () => {
   expect(await run(FROM, { env: { KUBECTL: 'no-kubectl' } })).toEqual(refusal(1, "no-kubectl can't be run"));

@@ -277,6 +277,44 @@ test('damage is blamed on the data, and a failure of a tool is not', async () =>
   });
 });
 
+async function openStoppedMember() {
+  const { cluster, member } = await start({});
+  await cluster.put('key', 'value');
+  await cluster.stopMember(member.name);
+  return openMember(member, await findInstalled());
+}
+
+test('the files of a member that restarts during their transfer cross the connection once', async () => {
+  const { volume, layout, trials, work, faults, received } = await openStoppedMember();
+  const restart = `date +%N | dd of=${layout.snap}/db bs=1 seek=2048 conv=notrunc 2>/dev/null`;
+  // The output fills the pipe, so the step is still sending when the database changes.
+  const restartWhileSending = `case "$*" in *' tar '*|*' archive '*) "$@" | { dd bs=1 count=1 2>/dev/null; ${restart}; cat; } ;; *) exec "$@" ;; esac`;
+  await writeFile(join(layout.snap, 'large'), randomBytes(2 ** 21));
+  faults.push(...Array<string>(20).fill(restartWhileSending));
+  const before = await hashDirectory(layout.snap);
+  const archive = await volume.saveArchive(layout);
+  faults.splice(0);
+  expect(await hashDirectory(layout.snap)).not.toBe(before);
+  expect(received.bytes).toBeLessThan(1.5 * archive.bytes);
+  expect(await readdir(work)).not.toContain('outgoing');
+  expect(await trials.replay(archive)).not.toBeNull();
+  expect(await trials.examine()).toMatchObject({ keys: 1 });
+});
+
+test.each(['No space left on device', 'Disk quota exceeded', 'Quota exceeded'])(
+  'a volume that says "%s" is full, and its files are saved without a copy on it',
+  async (message) => {
+    const { volume, layout, trials, work } = await openStoppedMember();
+    const fail = `echo 'write error: ${message}' >&2; exit 1`;
+    // Some builds of busybox prefer their own programs to those in the PATH, but not to a function.
+    const steps = await readFile(join(work, 'steps'), 'utf8');
+    await writeFile(join(work, 'steps'), `cp() (${fail})\n${steps}`);
+    await expect(trials.replayInPlace(layout)).rejects.toMatchObject({ code: 'no-room' });
+    expect(await trials.replay(await volume.saveArchive(layout))).not.toBeNull();
+    expect(await trials.examine()).toMatchObject({ keys: 1 });
+  },
+);
+
 test('a stream that is cut short is sent again, and an answer that is cut short is no answer', async () => {
   const { shell, work, faults } = await openShell(await findInstalled());
   const [cutOutput, cutInput] = ['head -n 2 | "$@" | head -c 3', 'head -c 3 | "$@"'];
@@ -300,6 +338,14 @@ test('a step does not end before its output has arrived', async () => {
   faults.push(slowLink, 'exit 99');
   expect(String(await shell.read('echo', 'data'))).toBe('data\n');
   faults.pop();
+});
+
+test('a step that fails after its output does not end before that has arrived, so its cause is known', async () => {
+  const { shell, work, faults } = await openShell(await findInstalled());
+  // Like kubectl exec, this succeeds if the step ends while its output is still on its way.
+  const slowLink = `{ "$@"; echo $? >${work}/code; } | { sleep 3; [ ! -e ${work}/code ] && cat; }`;
+  faults.push(`if ${slowLink}; then exit "$(cat ${work}/code)"; fi`);
+  await expect(shell.run('fail', 13, 'changed')).rejects.toMatchObject({ code: 'changed' });
 });
 
 test('a transfer whose connection breaks is repeated, but not one whose step fails', async () => {

@@ -21,6 +21,7 @@ export interface Variant {
   readonly env?: Readonly<Record<string, string>>;
   readonly memoryLimit?: string;
   readonly pod?: Partial<V1PodSpec>;
+  readonly probes?: Pick<V1Container, 'livenessProbe' | 'startupProbe'>;
 }
 
 export const encode = (text: string): string => Buffer.from(text).toString('base64');
@@ -35,13 +36,13 @@ function chooseImage(): Partial<V1Container> {
   return { image: `${name}:${newTag}` };
 }
 
-function buildStatefulSet({ env = {}, memoryLimit = '2Gi', pod }: Variant): V1StatefulSet {
+function buildStatefulSet({ env = {}, memoryLimit = '2Gi', pod, probes }: Variant): V1StatefulSet {
   const set = parseAllDocuments(readManifest('30-statefulset.yaml'))[0]?.toJS();
   const { spec } = set.spec.template;
   const [container] = spec.containers;
   // Process 1 can't be killed from within its pod.
   Object.assign(spec, { shareProcessNamespace: true }, pod);
-  Object.assign(container, chooseImage());
+  Object.assign(container, chooseImage(), probes);
   container.env.push(...Object.entries(env).map(([name, value]) => ({ name, value })));
   container.resources = { requests: { cpu: '20m', memory: '64Mi' }, limits: { memory: memoryLimit } };
   return set;

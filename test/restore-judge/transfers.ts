@@ -4,7 +4,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '../harness/until.ts';
 import { PATIENT } from './cluster.ts';
-import { encode, MEMBERS, type Etcd } from './etcd.ts';
+import { encode, MEMBERS, type Etcd, type Variant } from './etcd.ts';
 import { Link } from './link.ts';
 import { expectEveryWrite, findDifferences, hold } from './promises.ts';
 import type { Site, Sites } from './site.ts';
@@ -17,14 +17,25 @@ const VALUE_BYTES = 500_000;
 const WAL_MEGABYTES = 150;
 const MAX_CROSSINGS = 4;
 const MAX_SMALL_BYTES = 48e6;
+/** The files of a member with a database of 30 MB, and one WAL segment. */
+const MAX_FILES_BYTES = 120e6;
+
+/** Without a quorum, this restarts a member more often than its files can cross the slow link. */
+const RESTARTS_WITHOUT_QUORUM: Variant = {
+  pod: { terminationGracePeriodSeconds: 2 },
+  probes: {
+    startupProbe: { exec: { command: ['etcd', '--version'] }, periodSeconds: 1, timeoutSeconds: 10 },
+    livenessProbe: { httpGet: { path: '/health', port: 'metrics' }, periodSeconds: 10, failureThreshold: 6 },
+  },
+};
 
 const formatMegabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`;
 
 /** Writes 100 small keys, and a database of that size. */
-async function fill(etcd: Etcd, megabytes: number, walMegabytes: number): Promise<void> {
+async function fill(etcd: Etcd, megabytes: number, walMegabytes: number, variant: Variant = {}): Promise<void> {
   const send = (body: object) => until('etcd takes the write', () => etcd.ask('etcd-0', 'kv/txn', body), PATIENT);
   await createVolumes(etcd);
-  await etcd.install({ env: { ETCD_HEARTBEAT_INTERVAL: '300', ETCD_ELECTION_TIMEOUT: '3000' } });
+  await etcd.install({ ...variant, env: { ETCD_HEARTBEAT_INTERVAL: '300', ETCD_ELECTION_TIMEOUT: '3000' } });
   await send({ success: Array.from({ length: 100 }, (_, key) => ({ request_put: { key: encode(`/small/${key}`) } })) });
   for (let bytes = 0; bytes < walMegabytes * 1e6; bytes += VALUE_BYTES) {
     const put = { request_put: { key: encode(`/large/${bytes}`), value: randomBytes(VALUE_BYTES).toString('base64') } };
@@ -77,9 +88,26 @@ async function saveSlowly(site: Site): Promise<string> {
   return summary;
 }
 
+/** A member that has restarted without a quorum gives no snapshot, so its files go to a temporary pod. */
+async function saveRestartingMember(site: Site): Promise<string> {
+  const { etcd, command } = site;
+  await fill(etcd, 30, 30, RESTARTS_WITHOUT_QUORUM);
+  await crashMembers(etcd, MEMBERS.slice(1));
+  const listRestarted = etcd.trackRestarts();
+  await until('etcd-0 restarts', () => listRestarted().includes('etcd-0') && etcd.isRunning('etcd-0'), PATIENT);
+  const link = new Link(SLOW_MEGABITS);
+  await runThrough(site, link, ['--from', 'etcd-0', '--save', 'saved.db']);
+  const [bytes, { size }] = [link.countBytes(0, Infinity), statSync(join(command.folder, 'saved.db'))];
+  const summary = `--save of ${formatMegabytes(size)} moves ${formatMegabytes(bytes)} at ${SLOW_MEGABITS} Mbit/s`;
+  // The files go down and up, and the snapshot comes down.
+  if (bytes > 2 * MAX_FILES_BYTES + 1.5 * size) throw new Error(`${summary}, so it has started over`);
+  return summary;
+}
+
 export const TRANSFERS: readonly [string, (sites: Sites) => Promise<string>][] = [
   ['bytes', (sites) => sites.use('bytes', (site) => restore(site, 100, 'kept'))],
   ['bytes-no-quorum', (sites) => sites.use('bytes-no-quorum', (site) => restore(site, 100, 'lost'))],
   ['bytes-small', (sites) => sites.use('bytes-small', (site) => restore(site, 0, 'lost'))],
   ['slow-link', (sites) => sites.use('slow-link', saveSlowly)],
+  ['slow-link-restarts', (sites) => sites.use('slow-link-restarts', saveRestartingMember)],
 ];

@@ -224,7 +224,8 @@ export class Pods {
 
   async #explainFailure(member: Member, { name, image }: Container, detail: string): Promise<never> {
     const log = await this.#kubectl.run(['logs', member.name, '-c', name]).catch(() => '');
-    if (/no space left|disk quota/i.test(log)) {
+    // glibc says "Disk quota exceeded", and musl "Quota exceeded".
+    if (/no space left|quota exceeded/i.test(log)) {
       const busyboxImage = this.#options.images.busybox;
       const mountPaths = listClaimMounts(member);
       const { name: pod, container } = member;

@@ -16,7 +16,7 @@ try() { "$@" 2>log || fail 10 "$(explain log)"; }
 # blame CODE LOG: a program has failed on the data. That is the data's fault only if nothing speaks for another cause.
 blame() {
   [ "$1" -ne 137 ] || exit 137
-  ! grep -qi -e 'no space left' -e 'disk quota' "$2" || fail 12 'no space is left'
+  ! grep -qi -e 'no space left' -e 'quota exceeded' "$2" || fail 12 'no space is left'
   if [ "$1" -gt 125 ] || grep -qiE 'allocate memory|out of memory|already in use|unknown (flag|command)|not defined|too many open|temporarily unavailable' "$2"; then
     fail 10 "$(explain "$2")"
   fi
@@ -24,7 +24,7 @@ blame() {
 }
 on_data() { "$@" 2>log || blame $? log; }
 on_files() {
-  "$@" 2>log || { grep -iE 'denied|input/output|i/o error|no space|disk quota' log >cause || fail 10 "$(explain log)"; blame 1 cause; }
+  "$@" 2>log || { grep -iE 'denied|input/output|i/o error|no space|quota exceeded' log >cause || fail 10 "$(explain log)"; blame 1 cause; }
 }
 
 # etcd 3.4 asks for this on ARM.
@@ -41,7 +41,7 @@ field() { sed -n "s/^\"$1\" : //p"; }
 variables() { cat /proc/self/environ; }
 show() { [ ! -f "$1" ] || [ ! -r "$1" ] || head -c 262144 "$1"; }
 programs() {
-  for name in etcd etcdctl etcdutl; do echo "\"$name\" : $(command -v $name)"; done
+  for name in etcd etcdctl etcdutl; do echo "\"$name\" : $(command -v "$name")"; done
   clean etcdctl version 2>/dev/null || true
 }
 
@@ -182,17 +182,22 @@ size_of_copy() {
   echo $(($(used_kib links) + ${last%% *} / 1024))
 }
 
-# stage SNAP WAL [SEGMENT BYTES]: copies the member's files for a replay, and leaves out the rest of that segment.
-stage() {
-  discard
+# copy_files FOLDER SNAP WAL [SEGMENT BYTES]: leaves out the rest of that segment.
+copy_files() {
+  folder="$1"
+  shift
+  remove "$folder"
   kib="$(size_of_copy "$1" "$2")"
   need_room "$kib" .
   link_files "$1" "$2"
   [ $# -eq 2 ] || rm "links/wal/${3##*/}"
-  mkdir -p staged/member
-  unchanged cp -RL links/snap links/wal staged/member
-  [ $# -eq 2 ] || on_files head -c "$4" "$3" >"staged/member/wal/${3##*/}"
+  mkdir -p "$folder"
+  unchanged cp -RL links/snap links/wal "$folder"
+  [ $# -eq 2 ] || on_files head -c "$4" "$3" >"$folder/wal/${3##*/}"
 }
+
+# stage SNAP WAL [SEGMENT BYTES]: copies the member's files for a replay.
+stage() { discard; copy_files staged/member "$@"; }
 
 extract() { rm -rf staged; mkdir -p staged/member/snap staged/member/wal; try tar -xf archive -C staged/member; }
 # place SNAP WAL COMMAND...: moves the files that the command stages there.
@@ -337,8 +342,13 @@ touch -c used
 if [ "$1" = receive ]; then "$@"; exit; fi
 IFS= read -r login
 read -r client
-"$@" </dev/null
-# This shows that the output has arrived whole. kubectl exec can lose what is still on its way when the process ends.
+# In a condition, the step would run without `set -e`.
+set +e
+(set -e; "$@") </dev/null
+code=$?
+# This shows that the output has arrived whole. kubectl exec can lose what is still on its way when the process ends,
+# and with it the exit code of a step that has failed.
 printf '\nend\n'
 # shellcheck disable=SC3045  # busybox has it
-read -r -t 900 _ || true
+read -r -t 900 _
+exit "$code"

@@ -1,8 +1,8 @@
 import { getErrorMessage } from '../../text/error.ts';
-import { listLeftovers } from '../plan/folders.ts';
+import { listLeftovers, type MemberFiles } from '../plan/folders.ts';
 import type { Fingerprint } from '../plan/next-step.ts';
 import type { Proof } from '../plan/record.ts';
-import type { Answer, LocalFile, Reply, Volume } from '../run/ports.ts';
+import { failedWith, type Answer, type LocalFile, type Reply, type Volume } from '../run/ports.ts';
 import {
   findField,
   findLoginError,
@@ -17,8 +17,9 @@ import type { Shell } from './shell.ts';
 import { createTrials, formatBump } from './trials.ts';
 import { listSegments, readWalTail } from './wal-tail.ts';
 
-/** etcd pads its last segment to 64 MB. Leaving that out takes a copy on the volume, which has to be small. */
+/** etcd pads its last segment to 64 MB. Leaving that out takes a copy, which has to be small on a volume that lacks room. */
 const SHORT_SEGMENT_BYTES = 2 ** 21;
+const OUTGOING = 'outgoing';
 
 export function createVolume(
   shell: Shell,
@@ -37,11 +38,7 @@ export function createVolume(
     listPeers: async () => parseMemberList(await shell.run('members', settings.peerUrls.replace(/,.*/, ''))),
     probePeer: (url) => probePeer(shell, url),
     saveSnapshot: (copy) => (copy === 'keep-copy' ? saveAndKeepSnapshot(shell) : shell.download(['snapshot'], 'keep')),
-    async saveArchive({ snap, wal }) {
-      const tail = await readWalTail(shell, wal);
-      const used = tail !== null && tail.offset < SHORT_SEGMENT_BYTES ? [tail.path, tail.offset] : [];
-      return shell.download(['seal', 'archive', snap, wal, ...used], 'keep');
-    },
+    saveArchive: (files) => saveArchive(shell, files),
     download: (path) => shell.download(['seal', 'cat', path], 'strip'),
     hasWal: async (folder) => (await listSegments(shell, folder)).length > 0,
     readWal: (folder) => readWalTail(shell, folder),
@@ -111,6 +108,26 @@ async function saveAndKeepSnapshot(shell: Shell): Promise<LocalFile> {
   if ((await shell.run('sh', '-c', 'sha256sum db || true')).startsWith(file.sha256)) shell.loaded = file.sha256;
   else await shell.run('discard');
   return file;
+}
+
+/**
+ * Each restart of a member changes its database, and a transfer can take longer than the time between two restarts. So
+ * the files are first copied within the volume, unless that lacks the room.
+ */
+async function saveArchive(shell: Shell, { snap, wal }: MemberFiles): Promise<LocalFile> {
+  const tail = await readWalTail(shell, wal);
+  const used = tail === null ? [] : [tail.path, tail.offset];
+  try {
+    await shell.run('copy_files', OUTGOING, snap, wal, ...used);
+    return await shell.download(['seal', 'try', 'tar', '-c', '-C', OUTGOING, 'snap', 'wal'], 'keep');
+  } catch (error) {
+    if (!failedWith(error, 'no-room')) throw error;
+  } finally {
+    // Otherwise the container removes it when it ends.
+    await shell.run('remove', OUTGOING).catch(() => undefined);
+  }
+  const isShort = tail !== null && tail.offset < SHORT_SEGMENT_BYTES;
+  return shell.download(['seal', 'archive', snap, wal, ...(isShort ? used : [])], 'keep');
 }
 
 function parseAnswer(output: string): Answer | null {
