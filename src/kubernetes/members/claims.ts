@@ -3,6 +3,7 @@ import type { Mount } from '../../pods/volumes.ts';
 import type { PersistentVolumeClaim } from '../../objects/kinds.ts';
 import { nonEmpty } from '../../text/json.ts';
 import { listDataMounts } from './data-retention.ts';
+import { readOwnerLifecycle } from './stateful-set-lifecycle.ts';
 import {
   ApiError,
   type KubernetesObject,
@@ -11,7 +12,7 @@ import {
   type ApiReader,
   type ApiGetter,
 } from '../api/api.ts';
-import { claimsIn, statefulSetsIn, isStatefulSet } from '../api/resources.ts';
+import { claimsIn, isStatefulSet } from '../api/resources.ts';
 import { POD_NAME_LABEL } from '../../pods/labels.ts';
 import { formatSelector, type LabelSelector } from '../guards/label-selector.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
@@ -156,16 +157,11 @@ async function readClaimLossReason(
   if (owners.some(({ kind, name, uid }) => kind === 'Pod' && name === pod.name && uid !== pod.uid))
     return 'OwnerDeleted';
   if (owners.some(({ kind }) => kind === 'Pod')) return 'OwnedByPod';
-  for (const { name, uid } of owners.filter(isStatefulSet)) {
-    const set = await api.get(statefulSetsIn(pod.namespace), name, remainingMs());
-    if (!isAlive(set, uid)) return 'OwnerDeleted';
+  for (const owner of owners.filter(isStatefulSet)) {
+    // Orphaning counts as deleted: until the claim has lost its owner, a second deletion can still cascade to it.
+    if ((await readOwnerLifecycle(api, pod.namespace, owner, remainingMs())) !== 'Live') return 'OwnerDeleted';
   }
   return null;
-}
-
-/** True if the object exists, has this uid, and is not terminating. */
-function isAlive(object: KubernetesObject | null, uid: string): boolean {
-  return object?.metadata.uid === uid && object.metadata.deletionTimestamp === undefined;
 }
 
 /** True if all claims are expected to outlive the pod. */
