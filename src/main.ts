@@ -83,13 +83,18 @@ async function runOfflineCommand(
 
 /**
  * Prints an error and returns an exit code if this Node version is unsupported; otherwise returns null. Without this
- * check an older Node fails with a missing export, and a newer one may fail only on the first request.
+ * check an older Node fails with a missing export. A newer one only gets a warning.
  */
-function reportUnsupportedNodeVersion(): number | null {
+function reportUnsupportedNodeVersion({ command }: Config): number | null {
   const problem = checkNodejsVersion(process.versions.node, packageJson.engines.node);
   if (problem === null) return null;
-  writeStderr(`etcd-guard: ${problem}\n`);
-  return EXIT_USAGE;
+  if (problem.kind === 'unsupported') {
+    writeStderr(`etcd-guard: ${problem.message}\n`);
+    return EXIT_USAGE;
+  }
+  // A shell runs these two by itself, at each start and at each Tab.
+  if (command !== 'completion' && command !== '__complete') writeStderr(`etcd-guard: warning: ${problem.message}\n`);
+  return null;
 }
 
 function writeStderr(text: string): void {
@@ -166,7 +171,7 @@ handleBrokenPipe(config);
 // Node's own report would print the error's properties, which may hold credentials.
 process.on('uncaughtException', (error) => process.exit(reportFailure(error, config)));
 try {
-  process.exitCode = reportUnsupportedNodeVersion() ?? (await run(config, createProcessStreams(config)));
+  process.exitCode = reportUnsupportedNodeVersion(config) ?? (await run(config, createProcessStreams(config)));
 } catch (error) {
   process.exitCode = reportFailure(error, config);
 }

@@ -13,7 +13,7 @@ setup_build() {
     fi
     setup_build_is_current && exit 0
     setup_say 'building'
-    log="$(node --run build 2>&1 8<&-)" || { printf '%s\n' "$log" >&2; exit 1; }
+    setup_quietly node --run build 8<&-
   ) || { setup_say 'the build failed'; return 1; }
 }
 

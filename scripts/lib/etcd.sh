@@ -82,8 +82,8 @@ etcd_unpack_suite() {
   for mirror in $(etcd_debian_mirrors); do
     printf 'deb [signed-by=%s] %s %s main\n' "$etcd_keyring" "$mirror" "$suite"
   done >apt/sources.list
-  apt-get -qq "${options[@]}" update >&2 </dev/null &&
-    apt-get -qq "${options[@]}" download "etcd-server/$suite" "etcd-client/$suite" >&2 </dev/null &&
+  setup_quietly apt-get -qq "${options[@]}" update &&
+    setup_quietly apt-get -qq "${options[@]}" download "etcd-server/$suite" "etcd-client/$suite" &&
     rm -r apt &&
     etcd_unpack_packages
 }

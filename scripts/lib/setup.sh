@@ -6,6 +6,14 @@
 
 setup_say() { printf '%s: %s\n' "${0##*/}" "$*" >&2; }
 
+# setup_quietly COMMAND...: runs the command without input, and shows its output only if it fails.
+setup_quietly() {
+  local log
+  log="$("$@" 2>&1 </dev/null)" && return
+  [ -z "$log" ] || printf '%s\n' "$log" >&2
+  return 1
+}
+
 # setup_usage ARGUMENT: prints the script's header comment and exits, with code 2 unless ARGUMENT is -h or --help.
 setup_usage() {
   local usage='2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}'
@@ -41,7 +49,7 @@ setup_is_in_container() {
 }
 
 # setup_change_system COMMAND...: runs the command if setup_confirm allows it.
-setup_change_system() { setup_confirm "$@" && "$@" >&2 </dev/null; }
+setup_change_system() { setup_confirm "$@" && setup_quietly "$@"; }
 
 # setup_change_system_as_root COMMAND...: the same, with sudo for other users than root.
 setup_change_system_as_root() {
@@ -87,17 +95,18 @@ setup_install_modules() (
     fi
     # The package `node` fetches its program in an install script. No other package needs one.
     export npm_config_ignore_scripts=true
-    (cd "$tools" && npm install) || exit
+    (cd "$tools" && setup_quietly npm install) || exit
     setup_say "npm could not install the pinned Node; going on with $(node --version) from the PATH"
   fi
-  PATH="$tools/node_modules/.bin:$PATH" npm ci
+  PATH="$tools/node_modules/.bin:$PATH" setup_quietly npm ci
 )
 
 # A Node that can't run TypeScript is too old as well.
 setup_node_is_supported() {
   node -e '
     const { checkNodejsVersion } = require("./src/cli/nodejs-version.ts");
-    process.exit(checkNodejsVersion(process.versions.node, require("./package.json").engines.node) ? 1 : 0);' 2>/dev/null
+    const problem = checkNodejsVersion(process.versions.node, require("./package.json").engines.node);
+    process.exit(problem?.kind === "unsupported" ? 1 : 0);' 2>/dev/null
 }
 
 # Compares contents, because file times are unreliable after a checkout or an npm install.
@@ -124,7 +133,7 @@ setup_programs() {
   if command -v apt-get >/dev/null; then
     packages="$(setup_list_packages apt "$missing")"
     if [ "$(id -u)" -eq 0 ] && setup_confirm "apt-get install$packages"; then
-      setup_apt_install "$packages" >&2 || setup_say "apt-get could not install$packages"
+      setup_quietly setup_apt_install "$packages" || setup_say "apt-get could not install$packages"
     fi
   elif command -v brew >/dev/null; then
     packages="$(setup_list_packages brew "$missing")"

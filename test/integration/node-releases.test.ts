@@ -1,4 +1,4 @@
-import { expect, inject, test } from 'vitest';
+import { describe, expect, inject, test } from 'vitest';
 import { runProgram } from '../harness/command-line.ts';
 import { deleteReview, guardFile, startGuard } from '../harness/guard-process.ts';
 import { findOtherNode } from '../harness/other-node.ts';
@@ -15,6 +15,25 @@ test('names the Node versions that it needs when run on an unsupported one', asy
     exitCode: 2,
     stdout: '',
     stderr: expect.stringMatching(/^etcd-guard: needs Node 22\.19\+, 24 or 26, and this is 20\.[^\n]+\n$/),
+  });
+});
+
+describe('on a Node that is newer than all supported ones', () => {
+  const script = "Object.defineProperty(process.versions, 'node', { value: '99.0.0' })";
+  const environment = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(script)}` };
+
+  test('a command runs as usual, with a warning on stderr', async () => {
+    expect(await runProgram(['version'], environment)).toStrictEqual({
+      ...(await runProgram(['version'])),
+      stderr: 'etcd-guard: warning: Node 99.0.0 is untested; if a command fails, use Node 22.19+, 24 or 26\n',
+    });
+  });
+
+  test.each([
+    ['completion', 'bash'],
+    ['__complete', 'sta'],
+  ])('%s prints no warning', async (...args) => {
+    expect(await runProgram(args, environment)).toMatchObject({ exitCode: 0, stderr: '' });
   });
 });
 

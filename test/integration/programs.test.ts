@@ -230,18 +230,47 @@ describe('scripts/shellcheck.sh', () => {
 });
 
 /** Runs `setup_node` twice in a checkout that supports these releases of Node. */
-async function setUpWithoutPinnedNode(supported: string) {
+function setUpWithoutPinnedNode(supported: string) {
+  return setUpNode(supported, `[ "$npm_config_ignore_scripts" = true ] || { echo No matching version found; exit 1; }`);
+}
+
+/** The same, with an npm that begins with this shell command. */
+async function setUpNode(supported: string, npmCommand: string) {
   const manifest = { type: 'module', engines: { node: supported }, devDependencies: { node: '24.0.0' } };
   await writeFile(join(scratch, 'package.json'), JSON.stringify(manifest));
   await writeFile(join(scratch, 'package-lock.json'), '{"packages":{}}');
   await stubProgram(
     join(scratch, 'bin/npm'),
-    `[ "$npm_config_ignore_scripts" = true ] || { echo No matching version found; exit 1; }
+    `${npmCommand}
      [ "$1" = ci ] || exit 0
      mkdir node_modules && touch node_modules/rolldown.js && cp package-lock.json node_modules/.package-lock.json`,
   );
   return run(`root=${scratch}; ln -s "$PWD/src" "$root"; . scripts/lib/setup.sh; setup_node && setup_node`);
 }
+
+describe('a setup step', () => {
+  const NOISE = 'echo progress; echo more progress >&2';
+
+  test('of npm prints one line', async () => {
+    const stderr = 'bash: installing npm packages (once)';
+    expect(await setUpNode('^22', NOISE)).toMatchObject({ exitCode: 0, stdout: '', stderr });
+  });
+
+  test('of npm prints its log after a failure', async () => {
+    const stderr = expect.stringContaining('progress\nmore progress\nbash: npm could not install the packages');
+    expect(await setUpNode('^22', `${NOISE}; [ "$1" != ci ] || exit 1`)).toMatchObject({ exitCode: 1, stderr });
+  });
+
+  test.each([
+    ['prints one line', 0, ''],
+    ['prints its log after a failure', 1, '\nprogress\nmore progress'],
+  ])('of a package manager %s', async (_, exitCode, log) => {
+    await stubProgram(join(scratch, 'bin/id'), 'echo 0');
+    await stubProgram(join(scratch, 'bin/dnf'), `${NOISE}; exit ${exitCode}`);
+    const result = await run('root=$PWD; . scripts/lib/setup.sh; setup_change_system dnf install etcd');
+    expect(result).toMatchObject({ exitCode, stdout: '', stderr: `bash: running dnf install etcd${log}` });
+  });
+});
 
 describe('where npm has no pinned Node for the machine', () => {
   test('a supported one from the PATH is used, and the packages are installed once', async () => {
@@ -250,7 +279,11 @@ describe('where npm has no pinned Node for the machine', () => {
     expect(stderr.match(/going on with v[\d.]+ from the PATH/g)).toHaveLength(1);
   });
 
-  test('an unsupported one is not, and the message names those that are', async () => {
+  test('one that is newer than all supported ones is used, too', async () => {
+    expect(await setUpWithoutPinnedNode('^18')).toMatchObject({ exitCode: 0 });
+  });
+
+  test('an older one is not, and the message names those that are', async () => {
     const stderr = expect.stringMatching(/No matching version found.*put Node \^98 first in the PATH/s);
     expect(await setUpWithoutPinnedNode('^98')).toMatchObject({ exitCode: 1, stderr });
   });
