@@ -80,7 +80,7 @@ for one in "$work"/*.pem; do
   [ -e "$one" ] || die "$from holds no PEM certificate"
   subject="$(openssl x509 -in "$one" -noout -subject -nameopt RFC2253 2>/dev/null)" ||
     die "$from: certificate $(basename "$one" .pem) can't be read"
-  case "$(openssl x509 -in "$one" -noout -ext basicConstraints 2>/dev/null)" in
+  case "$(openssl x509 -in "$one" -noout -text 2>/dev/null)" in
     *CA:TRUE*) ;;
     *) die "$from: ${subject#subject=} is not a CA" ;;
   esac

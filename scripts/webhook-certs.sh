@@ -114,7 +114,7 @@ prepare_ca() {
     cp "$directory/ca.crt" "$directory/ca.key" "$work/"
     return
   fi
-  run_quietly openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sha256 \
+  run_quietly openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:named_curve -nodes -sha256 \
     -days "$((days > 3650 ? days : 3650))" -subj "/CN=etcd-guard by hand $(openssl rand -hex 4)" \
     -addext 'basicConstraints=critical,CA:TRUE,pathlen:0' -addext 'keyUsage=critical,keyCertSign,cRLSign' \
     -keyout "$work/ca.key" -out "$work/ca.crt"
@@ -157,14 +157,16 @@ END
   die "$signer has not signed within a minute: does anything in this cluster serve it?"
 }
 
-run_quietly openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sha256 \
+run_quietly openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:named_curve -nodes -sha256 \
   -subj "/CN=$service" -addext "subjectAltName=$names" -keyout "$work/tls.key" -out "$work/tls.csr"
 if [ -n "$signer" ]; then sign_by_cluster; else sign_with_own_ca; fi
 
-# Verify it as the API server will.
+# Verify it as the API server will. The LibreSSL of macOS has no option to verify the name.
 openssl verify -CAfile "$work/ca.crt" -untrusted "$work/tls.crt" -purpose sslserver \
-  -verify_hostname "$base.svc" "$work/tls.crt" >"$work/output" 2>&1 ||
+  "$work/tls.crt" >"$work/output" 2>&1 ||
   { cat "$work/output" >&2; die 'the certificate would not be accepted for the Service'; }
+openssl x509 -in "$work/tls.crt" -noout -text | tr -s ', ' '\n' | grep -Fix "DNS:$base.svc" >/dev/null ||
+  die "the certificate would not be accepted for the Service: it lacks the name $base.svc"
 
 if [ -n "$secret" ]; then
   "${kubectl[@]}" -n "$namespace" create secret generic "$secret" --type=kubernetes.io/tls \

@@ -40,20 +40,21 @@ new_key() { openssl ecparam -name prime256v1 -genkey -noout -out "$1.key"; }
 if [ ! -e ca.key ] || [ ! -e ca.crt ]; then
   say "making a CA in $PWD"
   new_key ca
-  openssl req -x509 -new -key ca.key -subj "/CN=etcd-ca" -days 3650 -out ca.crt
+  # The LibreSSL of macOS signs with SHA-1 by default, which etcd rejects.
+  openssl req -x509 -new -sha256 -key ca.key -subj "/CN=etcd-ca" -days 3650 -out ca.crt
 fi
 
 # issue NAME USAGES ALTERNATIVE-NAMES
 issue() {
   new_key "$1"
-  openssl req -new -key "$1.key" -subj "/CN=$1" -out "$1.csr"
+  openssl req -new -sha256 -key "$1.key" -subj "/CN=$1" -out "$1.csr"
   {
     echo 'basicConstraints=critical,CA:FALSE'
     echo 'keyUsage=critical,digitalSignature'
     echo "extendedKeyUsage=$2"
     if [ -n "$3" ]; then echo "subjectAltName=$3"; fi
   } >"$1.ext"
-  openssl x509 -req -in "$1.csr" -CA ca.crt -CAkey ca.key -CAcreateserial -days "$days" \
+  openssl x509 -req -sha256 -in "$1.csr" -CA ca.crt -CAkey ca.key -CAcreateserial -days "$days" \
     -extfile "$1.ext" -out "$1.crt" 2>/dev/null
   rm "$1.csr" "$1.ext"
 }
