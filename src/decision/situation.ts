@@ -95,6 +95,8 @@ export interface Guard {
   readonly voters?: number;
   /** Set if the cluster had, and was expected to have, a single voter when it was last seen. */
   readonly hadOneVoter?: true;
+  /** Set if the status shows that all voters were healthy within the last two minutes. Used only in messages. */
+  readonly wasJustHealthy?: true;
   /**
    * The StatefulSets that own the pods. Looked up only while a pod is terminating or stopped, or a member has no pod.
    * Used only in messages.

@@ -146,10 +146,9 @@ function buildSituation(words: Words, { verb }: Description, pods: readonly stri
       ...(words.has('expected') && { voters: Number(words.text('expected')) }),
       ...(words.has('fromFile') && { podsFrom: 'addresses' as const }),
       ...(words.has('standIns') && { membersRunOnNodes: true as const }),
-      ...(words.has('hadOneVoter') && { hadOneVoter: true as const }),
+      ...buildStatusFacts(words),
       ...(words.has('replicas') && { statefulSets: [buildStatefulSet(words)] }),
       ...(words.has('usesTls') && { usesTls: true as const }),
-      ...(words.has('neverSawQuorum') && { neverSawQuorum: true as const }),
     })),
     pods: pods.map((pod) => buildPod(words, pod)),
     reservations: buildReservations(words, name),
@@ -162,6 +161,15 @@ function buildSituation(words: Words, { verb }: Description, pods: readonly stri
 }
 
 const CUSTOM_OWNER = { group: 'etcd.example.com', kind: 'EtcdMember', name: 'kv' };
+
+/** Returns what the stored status of a guard says. */
+function buildStatusFacts(words: Words) {
+  return {
+    ...(words.has('justHealthy') && { wasJustHealthy: true as const }),
+    ...(words.has('hadOneVoter') && { hadOneVoter: true as const }),
+    ...(words.has('neverSawQuorum') && { neverSawQuorum: true as const }),
+  };
+}
 
 function buildOperatorCheck(words: Words): OperatorCheck {
   const kind = words.choice('caller', ['operator', 'administrator', 'other', 'failed'] as const);

@@ -94,6 +94,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   noSign: 'nothing in the target hints at etcd',
   usesTls: 'the guard connects with TLS',
   neverSawQuorum: 'the guard has never seen a quorum',
+  justHealthy: 'the status says that all voters were healthy a moment ago',
   hadOneVoter: 'the status says that the cluster has one voter',
   replicas: 'replicas of the StatefulSet etcd, if it was read',
   recreating: 'that StatefulSet has updateStrategy Recreate and outdated pods',

@@ -20,7 +20,7 @@ const LABELS = { app: 'etcd' };
 const LEADER_DENIED = /denied the request: .*\blead/;
 const CLAIMS = ['data-etcd-0', 'data-etcd-1', 'data-etcd-2'];
 const conditionList = z.object({
-  conditions: z.array(z.object({ type: z.string(), message: z.string() })),
+  conditions: z.array(z.looseObject({ type: z.string(), message: z.string() })),
 });
 const eventList = z.object({
   items: z.array(z.object({ reason: z.string(), message: z.string() })),
@@ -183,6 +183,13 @@ class Installation {
     const [, target = '', patch = ''] = new RegExp(`kubectl patch (${kind} [^']+) -p '([^']+)'`).exec(message) ?? [];
     const result = await cluster.api.kubectl('patch', ...target.split(' '), '-p', patch);
     if (result.exitCode !== 0) throw new Error(result.stderr);
+  }
+
+  /** Makes the conditions look old. etcd-guard keeps those times until a condition changes again. */
+  async backdateConditions(): Promise<void> {
+    const { conditions } = conditionList.parse((await admin.get(`${this.guards}/etcd`)).status);
+    const backdated = conditions.map((condition) => ({ ...condition, lastTransitionTime: '2020-01-01T00:00:00Z' }));
+    await admin.patch(`${this.guards}/etcd/status`, { status: { conditions: backdated } });
   }
 
   async readCondition(type: string): Promise<string> {
@@ -475,6 +482,11 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     for (const pod of ['pods/etcd-3', 'pods/etcd-2']) {
       await admin.patch(`${site.core}/${pod}`, { metadata: { annotations: { 'etcd-guard.io/break-glass': 'moved' } } });
       await admin.delete(`${site.core}/${pod}`, { gracePeriodSeconds: 0 });
+      if (pod === 'pods/etcd-3') {
+        // For the first two minutes, the denial only says that the pod was just deleted.
+        await site.waitForGuard({ status: { health: '3/4' } });
+        await site.backdateConditions();
+      }
       const refusal = await site.tryDelete('pods/etcd-1');
       expect(refusal).toContain('may run elsewhere');
       expect(refusal).not.toMatch(/retry|bring back/);

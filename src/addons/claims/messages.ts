@@ -8,7 +8,7 @@ import { findRemainingVoters, getMemberName, type MemberView } from '../../decis
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import { RESTORE_ADVICE, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { buildReplaceAdvice, pointToReplacement } from '../../decision/messages/replace-member.ts';
-import { describeSeveralClusters } from '../../decision/messages/several-clusters.ts';
+import { describeSeveralClusters, describeVolumesOfAnotherCluster } from '../../decision/messages/several-clusters.ts';
 import { describeSurplusMembers } from '../../decision/messages/surplus-members.ts';
 import {
   formatHealthyVoterCount,
@@ -250,6 +250,8 @@ function describeUnverifiable({ view, proofFailure, situation: { obstacle } }: C
 /** Advises repairing the other voters that are unhealthy or about to lose their data. */
 function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
   const { view, members } = evaluation;
+  const otherCluster = describeVolumesOfAnotherCluster(view, evaluation.situation);
+  if (otherCluster !== null) return [[otherCluster.advice]];
   const others = (view?.members ?? []).filter((member) => !member.learner && !members.includes(member));
   const surplus = describeSurplusMembers(others, evaluation);
   if (surplus !== null) return surplus.next;

@@ -37,7 +37,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
   QuorumAtRisk: [
     [
       'POD has to wait',
-      'Nothing is broken. Another member is starting, or is being deleted, or its deletion was just allowed. If its pod is not deleted after all, that member counts as healthy again after two minutes.',
+      'Nothing is broken. Another member is starting, is being deleted or was just deleted, or its deletion was just allowed. If its pod is not deleted after all, that member counts as healthy again after two minutes.',
       `Retry once that member is healthy. This command waits until POD can be deleted: \`${formatGuardCommand('wait POD -n NS --for=deletable --timeout=5m')}\`.`,
     ],
     [

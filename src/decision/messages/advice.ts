@@ -21,6 +21,7 @@ import {
   formatClusterSummary,
   formatRetrySuffix,
 } from './format.ts';
+import { describeVolumesOfAnotherCluster } from './several-clusters.ts';
 import { buildLogAdvice } from './unhealthy-member.ts';
 
 /** The parts of the message that denies a pod's deletion or eviction. */
@@ -111,9 +112,22 @@ function describeRiskToQuorum(context: RuleContext): string {
  * Returns a clause that explains why too few voters would remain, and the suggested steps. `isTransient`
  * is true if nothing is broken and waiting is enough.
  */
-export function describeVoterShortage(
-  context: RuleContext,
-): Omit<PodDenial, 'why'> & { cause: string; isTransient?: boolean } {
+export function describeVoterShortage(context: RuleContext): VoterShortage {
+  const shortage = describeShortageInCluster(context);
+  const otherCluster = describeVolumesOfAnotherCluster(context.view, context.situation);
+  if (otherCluster === null) return shortage;
+  // The usual steps would add members to a cluster that may be empty, or replace those that have the data.
+  return {
+    ...shortage,
+    cause: `${shortage.cause}; ${otherCluster.cause}`,
+    next: [[otherCluster.advice]],
+    isTransient: false,
+  };
+}
+
+type VoterShortage = Omit<PodDenial, 'why'> & { readonly cause: string; readonly isTransient?: boolean };
+
+function describeShortageInCluster(context: RuleContext): VoterShortage {
   const { voters = 0, expectedVoters = 0 } = context.view ?? {};
   const hasLostVoters = voters < expectedVoters;
   if (voters <= 2 && !hasLostVoters) {

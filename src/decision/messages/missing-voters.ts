@@ -52,6 +52,7 @@ export function describeMissingVoters(context: RuleContext): MissingVoters {
 
 /** Offers a way out while a tool removes etcd pod by pod: the pod that went first will never be healthy again. */
 function listRemovalAdvice({ guard, situation }: RuleContext): readonly Advice[] {
+  if (guard?.wasJustHealthy === true) return [];
   const pod = situation.pods.find(({ goesForGood }) => goesForGood);
   const text = `no controller makes ${pod?.name} anew. If etcd is being removed, suspend the EtcdGuard (it then checks nothing)`;
   return guard === null || pod === undefined ? [] : [[text, formatSuspendCommand(guard)]];
@@ -89,7 +90,9 @@ function describeVoters(members: readonly MemberView[], context: RuleContext): M
   if (descriptions.length <= 1) return { causes, isTransient, next: descriptions.flatMap((item) => item.next) };
   // For several voters, say how many of those that are down are needed, then add each first step unless it is generic.
   const neededCount = countRequiredVoters(context) - context.remainingHealthyVoters.length;
-  const down = members.filter(({ problem }) => problem !== null && problem.kind !== 'NoPod').map(getMemberName);
+  const canComeBack = (member: MemberView) =>
+    member.problem?.kind === 'NoPod' ? describeDeletedMember(member, context) !== null : member.problem !== null;
+  const down = members.filter(canComeBack).map(getMemberName);
   const voterNames = `${neededCount < down.length ? `${neededCount} of ` : ''}${formatNames(down)}`;
   const retry = neededCount <= down.length ? formatRetrySuffix(context) : '';
   const comeBack: Advice = [`${isTransient ? 'wait for' : 'bring back'} ${voterNames}${retry}`];
@@ -144,9 +147,21 @@ function describeMemberWithoutPod(member: MemberView, context: RuleContext): Mis
     const next = [[`give each pod an address of its own${formatRetrySuffix(context)}`]] as const;
     return { cause: `${name} can't be asked (${addressConflict})`, next };
   }
-  if (candidatePods.length === 0) return describeUnselectedMember(member, context);
+  if (candidatePods.length === 0)
+    return describeDeletedMember(member, context) ?? describeUnselectedMember(member, context);
   const cause = `${name} doesn't answer (its pod may be ${formatNames(candidatePods)})`;
   return { cause, next: [buildBringBackAdvice(member, context)], hasGenericAdvice: true };
+}
+
+/** Describes a voter whose pod was there a moment ago. Returns null for any other voter without a pod. */
+function describeDeletedMember({ id, name }: MemberView, { guard, view }: RuleContext): MissingVoter | null {
+  // The leader is running somewhere, and a member without a name has never started.
+  if (guard?.wasJustHealthy !== true || isLeader(view, id) || name === '') return null;
+  return {
+    cause: `${name} was just deleted, and has no new pod yet`,
+    next: [[`retry once ${name} is healthy again`]],
+    isTransient: true,
+  };
 }
 
 /**

@@ -17,6 +17,8 @@ export function hasVotersWithoutPod({ answers, pods }: Pick<Evidence, 'answers'>
 export function listElsewhereAdvice(evidence: Evidence): readonly Advice[] {
   const [guard] = evidence.guards;
   if (guard === undefined || guard.membersRunOnNodes || guard.suspended || !hasVotersWithoutPod(evidence)) return [];
+  // A pod that was just deleted is likely to come back, and suspending the EtcdGuard meanwhile would cost the quorum.
+  if (guard.wasJustHealthy) return [];
   const text = `${MAY_RUN_ELSEWHERE}. If they do, or if etcd is being removed, suspend the EtcdGuard (it then checks nothing)`;
   return [guard.podsFrom === 'addresses' ? [text] : [text, formatSuspendCommand(guard)]];
 }

@@ -1,5 +1,6 @@
 import { compareNames } from '../../text/compare-names.ts';
-import type { Answer, StatusAnswer } from '../situation.ts';
+import type { ClusterView } from '../cluster-view.ts';
+import type { Answer, PodFacts, StatusAnswer } from '../situation.ts';
 import { formatNames } from './format.ts';
 import { formatRepairLink } from './repair-page.ts';
 
@@ -23,6 +24,35 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   const count = clusterCount > 2 ? clusterCount : 'two';
   const cause = `its pods answer for ${count} clusters, each with a quorum (${parts.join('; ')})`;
   return { cause, advice: ADVICE };
+}
+
+/**
+ * Names the pods whose data is of another cluster than the one with the quorum, or returns null if there are none. A
+ * member that has bootstrapped an empty cluster looks healthy while the real cluster has no quorum.
+ */
+export function describeVolumesOfAnotherCluster(
+  view: ClusterView | null,
+  {
+    pods,
+    answers,
+  }: {
+    readonly pods: readonly Pick<PodFacts, 'name' | 'dataRecord'>[];
+    readonly answers: ReadonlyMap<string, Answer> | null;
+  },
+): { readonly cause: string; readonly advice: string } | null {
+  if (view?.memberListState !== 'agreed') return null;
+  const others = pods.flatMap(({ name, dataRecord }) => {
+    const answer = answers?.get(name);
+    const clusterId = answer?.kind === 'status' ? answer.clusterId : dataRecord?.clusterId;
+    return clusterId === undefined || clusterId === view.clusterId ? [] : [{ name, clusterId }];
+  });
+  if (others.length === 0) return null;
+  const names = formatNames(others.map(({ name }) => name).toSorted(compareNames));
+  const ids = formatNames([...new Set(others.map(({ clusterId }) => clusterId))]);
+  return {
+    cause: `the volumes of ${names} belong to another etcd cluster (cluster id ${ids}) than the one with a quorum (cluster id ${view.clusterId})`,
+    advice: `before you add or replace a member, check which cluster has your data: the one with the quorum may be empty. See ${formatRepairLink('a-member-has-founded-its-own-cluster')}`,
+  };
 }
 
 function formsQuorum({ pods, answer: { memberList } }: ClusterGroup): boolean {

@@ -28,6 +28,7 @@ import {
   type LoadedGuard,
   type ReservationTarget,
 } from './resource-ledger.ts';
+import { wasJustHealthy } from './last-healthy.ts';
 import { findPodRecord, parseVolumeRecords } from './volume-records.ts';
 import { readStatefulSetStates } from '../members/stateful-set.ts';
 import { getFormerVoters } from '../members/former-voters.ts';
@@ -173,7 +174,11 @@ export class ClusterReader {
     const { guard, livePods, connection, readAtMs } = snapshot;
     const lacksSecrets =
       isAutoMade(snapshot.object.metadata) && !hasCredentials(guard) && !this.#context.readsAllSecrets;
-    const decisionGuard: Guard = { ...toDecisionGuard(guard), ...(lacksSecrets && { lacksSecrets }) };
+    const decisionGuard: Guard = {
+      ...toDecisionGuard(guard),
+      ...(lacksSecrets && { lacksSecrets }),
+      ...(wasJustHealthy(guard.status, readAtMs) && { wasJustHealthy: true }),
+    };
     const podsWithUsableIps = withoutReusedIps(
       hideHostNetworkIps(snapshot.object, livePods),
       decisionGuard.membersRunOnNodes,
