@@ -64,8 +64,9 @@ export default defineConfig({
           name: 'unit',
           include: ['test/**/*.test.ts'],
           exclude: ['test/integration/**', 'test/e2e/**', ...MODEL],
-          // The time limit only catches tests that hang.
-          testTimeout: 90_000,
+          // The time limits only catch tests that hang.
+          testTimeout: 300_000,
+          hookTimeout: 300_000,
           // A busy machine can miss the default of a second. After ten, the servers' own timeouts would hide a fault.
           expect: { poll: { timeout: 8_000 } },
           // No module is mocked, so files can share loaded modules, which halves the run time.

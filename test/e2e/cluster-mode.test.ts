@@ -4,7 +4,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 
 import { z } from 'zod';
 import { PROTECTED, REFUSED } from '../harness/admission-webhook.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
-import type { EtcdCluster, EtcdMember } from '../harness/etcd-cluster.ts';
+import { LASTING_LEADER, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
 import { createMemberRunner } from '../harness/etcd-pods.ts';
 import {
   deleteReview,
@@ -74,7 +74,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   beforeAll(async () => {
     cluster = await GuardedCluster.start(inject('program'));
     ({ api, replicas } = cluster);
-    etcd = await cluster.addEtcd({ name: 'etcd', firstHost: 11 });
+    etcd = await cluster.addEtcd({ name: 'etcd', firstHost: 11, ...LASTING_LEADER });
     const handlers = { synced: () => undefined, changed: recordEntries, deleted: () => undefined };
     void api.admin.watch(GUARDS, handlers, watching.signal).catch(() => undefined);
   });
@@ -497,6 +497,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
         name: 'secure',
         firstHost: 21,
         clientCertAuth: true,
+        ...LASTING_LEADER,
         guard: { members: { tls } },
       });
       ({ leader, first: follower } = await secure.readRoles());
@@ -550,7 +551,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
     const stopped: { readonly pod: string; readonly left: number }[] = [];
 
     beforeAll(async () => {
-      db = await StatefulEtcd.start(api, { name: 'db', firstHost: 31, run: runDb });
+      db = await StatefulEtcd.start(api, { name: 'db', firstHost: 31, etcd: LASTING_LEADER, run: runDb });
       await api.startControllerManager();
       await db.apply();
     });

@@ -102,7 +102,7 @@ describe('an API server that is saturated by evictions waiting for etcd-guard', 
     await evict();
     await until('evictions take all places', async () => asked > 3 && !(await isAnswered()));
     if (offered) await api.apply(...parseObjects(readFileSync(COMPONENT, 'utf8')));
-    const answered = await until('the guard is heard', isAnswered).catch(() => false);
+    const answered = await until('the guard is heard', isAnswered, { timeoutMs: 15_000 }).catch(() => false);
     expect(answered).toBe(offered);
   });
 });

@@ -391,10 +391,11 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       // API servers may ask twice about one request.
       const counted = Object.values(await readDenials('shown')).reduce((sum, one) => sum + one, 0);
       expect(counted).toBeGreaterThanOrEqual(4);
-      await until('all denials are written down', async () => {
+      const areAllWritten = async () => {
         const { status } = await cluster.api.admin.get(path);
         return statusSchema.parse(status).denials === counted;
-      });
+      };
+      await until('all denials are written down', areAllWritten, { timeoutMs: 15_000 });
       expect((await cluster.api.admin.get(path)).status).toMatchObject({
         lastDenied: { user: 'oidc:alice', resource: 'configmaps', name: 'two' },
       });

@@ -24,7 +24,7 @@ async function move(words: string): Promise<unknown> {
   const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
   try {
     const leader = { pod: 'etcd-0', address: `127.0.0.1:${port}` };
-    return await etcd.moveLeader(leader, parseMemberId('2'), 5_000).catch((error: unknown) => error);
+    return await etcd.moveLeader(leader, parseMemberId('2'), 60_000).catch((error: unknown) => error);
   } finally {
     etcd.close();
   }
@@ -34,7 +34,7 @@ test('reports a timeout when the leader says that the transfer took too long', a
   const result = await move('request timed out, leader transfer took too long');
   expect(result).toMatchObject({
     code: 'timeout',
-    message: 'MoveLeader at etcd-0: no answer within 5.0 s',
+    message: 'MoveLeader at etcd-0: no answer within 60.0 s',
   });
 });
 

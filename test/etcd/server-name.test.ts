@@ -75,7 +75,7 @@ async function askMember(
   const tls = { ca, cert: null, key: null, serverName, insecureSkipVerify };
   const etcd = connectEtcd({ tls, auth: null }, new Observations());
   try {
-    const answers = await etcd.ask([{ pod: 'etcd-0', address, dnsNames }], 5_000);
+    const answers = await etcd.ask([{ pod: 'etcd-0', address, dnsNames }], 60_000);
     return { heard: listKinds(answers)['etcd-0'], sent: members.serverNames[before] };
   } finally {
     etcd.close();

@@ -15,7 +15,7 @@ import { addMember, promoteMember, removeMember } from './member-list.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 import { requireBinary } from './require-binary.ts';
 import { findSteadyFlags } from './steady-etcd.ts';
-import { until } from './until.ts';
+import { HANG_TIMEOUT_MS, until } from './until.ts';
 
 /** For an etcd whose leader must stay the same for minutes, although a busy machine may stall it for seconds. */
 export const LASTING_LEADER = { electionTimeoutMs: 5_000 };
@@ -253,7 +253,7 @@ export class EtcdCluster {
    * The leader, once it names itself and so does a quorum of all members: until an
    * election is over, survivors go on naming a leader that has died.
    */
-  async waitForLeader(timeoutMs = 15_000): Promise<EtcdMember> {
+  async waitForLeader(timeoutMs = HANG_TIMEOUT_MS): Promise<EtcdMember> {
     return until('a leader that a quorum agrees on', () => this.#findAgreedLeader(), { timeoutMs });
   }
 
@@ -264,7 +264,7 @@ export class EtcdCluster {
   }
 
   /** Waits until every running voter serves a linearizable read (learners never do). */
-  async waitHealthy(timeoutMs = 30_000): Promise<void> {
+  async waitHealthy(timeoutMs = HANG_TIMEOUT_MS): Promise<void> {
     const names = this.#listServingVoters().map(({ name }) => name);
     const areHealthy = async (): Promise<boolean> => {
       if (!this.#isOpen()) return (await this.etcdctlAt(names, 'endpoint', 'health')).exitCode === 0;
@@ -484,7 +484,7 @@ export class EtcdCluster {
 
   /** A member answers Status only once it has joined: this is also the wait for readiness. */
   async #learnId(member: Started): Promise<void> {
-    const status = await member.process.waitOrExplain('no answer to a status request', 30_000, () =>
+    const status = await member.process.waitOrExplain('no answer to a status request', HANG_TIMEOUT_MS, () =>
       this.readStatus(member.name),
     );
     member.id = status.memberId;

@@ -1,6 +1,6 @@
 import type { KubeApiserver } from './kube-apiserver.ts';
 import { KubeError } from './kube-client.ts';
-import { until } from './until.ts';
+import { HANG_TIMEOUT_MS, until } from './until.ts';
 
 /**
  * Waits until there is no object at this path of the API. Not by `kubectl wait`: old ones fail where
@@ -9,7 +9,7 @@ import { until } from './until.ts';
 export async function waitUntilGone(
   { admin }: Pick<KubeApiserver, 'admin'>,
   path: string,
-  timeoutMs = 15_000,
+  timeoutMs = HANG_TIMEOUT_MS,
 ): Promise<void> {
   const isMissing = (): Promise<boolean> =>
     admin.get(path).then(

@@ -11,6 +11,7 @@ import type { EtcdCluster } from './etcd-cluster.ts';
 import type { KubeObject } from './kube-client.ts';
 import { ManagedProcess } from './managed-process.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
+import { HANG_TIMEOUT_MS } from './until.ts';
 
 /** What tests vary in an EtcdGuard; the rest follows from the cluster. */
 export interface GuardOptions {
@@ -189,14 +190,14 @@ export class GuardProcess {
 
   /** The first log line with this message, once there is one. */
   async waitForLog(msg: string): Promise<LogLine> {
-    return this.process.waitOrExplain(`no log line '${msg}'`, 15_000, () =>
+    return this.process.waitOrExplain(`no log line '${msg}'`, HANG_TIMEOUT_MS, () =>
       this.log.find((line) => line['msg'] === msg),
     );
   }
 
   /** What it has logged about the review of this uid, once it has. */
   async waitForDecision(requestId: string): Promise<LogLine> {
-    return this.process.waitOrExplain(`no log line about review ${requestId}`, 15_000, () =>
+    return this.process.waitOrExplain(`no log line about review ${requestId}`, HANG_TIMEOUT_MS, () =>
       this.log.find((line) => line['requestId'] === requestId),
     );
   }

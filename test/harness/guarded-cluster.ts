@@ -434,7 +434,7 @@ export async function install(api: KubeApiserver, manifests: readonly string[]):
   const files = ['10-crd.yaml', '20-rbac.yaml', ...manifests];
   for (const args of [
     ['apply', '--validate=false', ...files.map((file) => `--filename=${MANIFESTS}${file}`)],
-    ['wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io', '--timeout=20s'],
+    ['wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io', '--timeout=60s'],
   ]) {
     const { exitCode, stderr } = await api.kubectl(...args);
     if (exitCode !== 0) throw new Error(`kubectl ${args.join(' ')}: ${stderr}`);

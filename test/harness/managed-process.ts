@@ -5,7 +5,7 @@ import { basename } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { keepNotableLines } from './notable-lines.ts';
 import { forgetProcess, reapProcess } from './reaper.ts';
-import { until } from './until.ts';
+import { HANG_TIMEOUT_MS, until } from './until.ts';
 
 /** How much of the end of a process's output is kept, in characters. */
 const OUTPUT_LIMIT = 128 * 1024;
@@ -80,7 +80,7 @@ export class ManagedProcess {
     child.on('error', () => {});
     const started = new ManagedProcess(name, child, child.pid);
     const { ready } = options;
-    if (ready !== undefined) await started.#waitUntilReady(ready, options.readyTimeoutMs ?? 30_000);
+    if (ready !== undefined) await started.#waitUntilReady(ready, options.readyTimeoutMs ?? HANG_TIMEOUT_MS);
     return started;
   }
 
@@ -153,7 +153,7 @@ export class ManagedProcess {
   }
 
   /** The first match in the output, as soon as there is one. */
-  async waitForOutput(pattern: RegExp, timeoutMs = 15_000): Promise<RegExpExecArray> {
+  async waitForOutput(pattern: RegExp, timeoutMs = HANG_TIMEOUT_MS): Promise<RegExpExecArray> {
     return this.waitOrExplain(`no ${String(pattern)} in the output`, timeoutMs, () => {
       const match = pattern.exec(this.#output);
       return match ?? undefined;

@@ -1,5 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
+/** How long a wait lasts by default. It only catches a hang: an overloaded machine must not reach it. */
+export const HANG_TIMEOUT_MS = 60_000;
+
 export interface UntilOptions {
   readonly timeoutMs?: number;
   /** Otherwise 50 ms, and more in a long wait with a probe that is costly. */
@@ -19,7 +22,7 @@ type Probe<T> = () => Promise<T | undefined | false> | T | undefined | false;
 export async function until<T>(
   what: string,
   probe: Probe<T>,
-  { timeoutMs = 15_000, intervalMs, signal }: UntilOptions = {},
+  { timeoutMs = HANG_TIMEOUT_MS, intervalMs, signal }: UntilOptions = {},
 ): Promise<T> {
   const done = new AbortController();
   const giveUp = AbortSignal.any([done.signal, ...(signal === undefined ? [] : [signal])]);

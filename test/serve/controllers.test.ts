@@ -69,7 +69,7 @@ test('reviews get no EtcdGuards from a watch that has not started or has failed'
   const count = (): number => controllers.listWatchedGuards('default').length;
   expect(count()).toBe(0);
   controllers.start();
-  await vi.waitFor(() => expect(count()).toBe(1));
+  await expect.poll(count).toBe(1);
   for (const fail of failures) fail(new ApiError('unreachable', 'no route'));
   expect(count()).toBe(0);
   api.put(guardObject({ name: 'second' }));

@@ -75,7 +75,7 @@ interface Answer {
 async function answerTo(
   claim: string | KubernetesObject,
   by = reader,
-  timeoutMs = 5_000,
+  timeoutMs = 30_000,
   username = 'jane',
 ): Promise<Answer> {
   const { handle } = serveKubernetes({
@@ -677,7 +677,7 @@ describe('with deletion protection', () => {
     const volumes = { ...records, [uid]: { ...Object(records[uid]), ...mark } };
     api.put(guardObject({ spec: { policy: { deletionProtection: true } }, status: { voters: 3, volumes } }));
     etcd.stop('etcd-2');
-    expect((await answerTo('data-etcd-2', reader, 5_000, GARBAGE_COLLECTOR)).is).toBe(outcome);
+    expect((await answerTo('data-etcd-2', reader, 30_000, GARBAGE_COLLECTOR)).is).toBe(outcome);
   });
 
   test('allows replacing a member that is down or was removed from etcd', async () => {

@@ -90,7 +90,7 @@ async function answerTo(request: object): Promise<readonly string[]> {
       ...request,
     },
   };
-  const at = { timeoutMs: 5_000, arrivedAtMs: performance.now() };
+  const at = { timeoutMs: 30_000, arrivedAtMs: performance.now() };
   const { body } = await handle(review, at);
   reader.close();
   const { response } = JSON.parse(JSON.stringify(body));

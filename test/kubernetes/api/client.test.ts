@@ -1,10 +1,12 @@
 import { chmod, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { ApiError, isTransient, nullIfUnreadable, type Resource } from '../../../src/kubernetes/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../../src/kubernetes/api/client.ts';
 import type { ClusterAccess } from '../../../src/kubernetes/api/kube-config.ts';
+import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
 import { CertificateAuthority, writeCertificate } from '../../harness/certificates.ts';
 import { startSilentListener } from '../../harness/loopback.ts';
 import { connectProxy } from '../../harness/proxies.ts';
@@ -23,7 +25,8 @@ import { untypedResource } from '../../../src/kubernetes/api/resources.ts';
 
 const MAPS: Resource = untypedResource('/api/v1', 'configmaps', 'default');
 const GUARDS: Resource = untypedResource('/apis/etcd-guard.io/v1alpha1', 'etcdguards', 'default');
-const MS = 5_000;
+/** A timeout that only a request that hangs can reach. */
+const MS = 60_000;
 
 let directory: string;
 let server: FakeApiServer;
@@ -390,7 +393,7 @@ describe('a retry', () => {
   });
 
   test('is skipped when Retry-After exceeds the timeout', async () => {
-    server.handle = answerWith(429, status(429, 'TooManyRequests'), { 'retry-after': '6' });
+    server.handle = answerWith(429, status(429, 'TooManyRequests'), { 'retry-after': String(MS / 1_000 + 1) });
     expect(await catchFailure((await open()).get(MAPS, 'a', MS))).toMatchObject({ code: 'refused' });
     expect(listRequests()).toHaveLength(1);
   });
@@ -510,10 +513,14 @@ describe('connections', () => {
   test('that hang neither delay the timeouts of queued requests nor block later ones', async () => {
     server.handle = staySilent;
     const api = await open();
+    const clock = useFakeTimersInTest();
     const hanging = Array.from({ length: 32 }, () => catchFailure(api.get(MAPS, 'a', 600)));
     const waiting = Array.from({ length: 8 }, () => catchFailure(api.get(MAPS, 'a', 150)));
+    while (server.requests.length < 32) await nextTurn();
+    await clock.advance(150);
     expect((await Promise.all(waiting)).map(({ code }) => code)).toEqual(Array(8).fill('timeout'));
-    expect(server.requests.length).toBeLessThanOrEqual(32);
+    expect(server.requests).toHaveLength(32);
+    await clock.advance(450);
     expect((await Promise.all(hanging)).map(({ code }) => code)).toEqual(Array(32).fill('timeout'));
     server.handle = answerWith(200, object('a', 1));
     await Promise.all(Array.from({ length: 64 }, () => api.get(MAPS, 'a', MS)));

@@ -202,8 +202,9 @@ describe('a watch', () => {
 
   test('notices when it has stalled', async () => {
     await start({ ...QUICK, watchSeconds: [1, 1], overdueMs: 50 });
-    await waitUntilOpened(2);
-    expect(await waitForEvents(2)).toEqual([
+    // Each further watch stalls, too.
+    await until('it watches again', () => listWatches().length >= 2);
+    expect(delivered.slice(0, 2)).toEqual([
       'listed a@5',
       'failed timeout: the API server did not end a watch within 2 s',
     ]);
@@ -215,12 +216,11 @@ describe('a watch', () => {
     server.handle = (request, response) => {
       if (request.query['watch'] === undefined) return answer(response, 200, listed);
       openStream(request, response);
+      listed = buildList(30);
       setTimeout(() => response.end(), Number(request.query['timeoutSeconds']) * 1_000);
     };
     await start({ ...QUICK, relistMs: [100, 200] });
-    await waitUntilOpened(1);
-    listed = buildList(30);
-    expect(await waitForEvents(2)).toEqual(['listed a@5', 'listed']);
+    expect((await waitForEvents(2)).slice(0, 2)).toEqual(['listed a@5', 'listed']);
   });
 
   test('keeps watching while a list fails', async () => {

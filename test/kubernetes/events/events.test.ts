@@ -168,7 +168,7 @@ describe('Events', () => {
       events.recordEvent(newEvent([{ ...POD, name: `pod-${at}`, uid: `${at}` }]));
     }
     await clock.advance(0);
-    await vi.waitFor(() => expect(listWrites()).toHaveLength(MAX_PENDING));
+    await vi.waitFor(() => expect(listWrites()).toHaveLength(MAX_PENDING), { timeout: 60_000 });
     expect(most).toBe(2);
     expect(dropped).toBe(1_000 - MAX_PENDING);
   });

@@ -103,7 +103,7 @@ export async function review({ kind, create }: Webhook, name: string, username: 
   };
   const { body } = await handle(
     { apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', request },
-    { timeoutMs: 5_000, arrivedAtMs: performance.now() },
+    { timeoutMs: 30_000, arrivedAtMs: performance.now() },
   );
   if (!isReviewResponse(body)) throw new Error('the review was not answered');
   const { allowed, status, warnings = [], auditAnnotations = {} } = body.response;

@@ -64,7 +64,7 @@ describe.each([3, 5].flatMap((size) => Array.from({ length: size }, (_, leader) 
         const changes = order[0] === `etcd-${leader}` ? 2 : 1;
         expect({ order, changes: etcd.moves.length }).toEqual({ order, changes });
       }
-    }, 60_000);
+    });
   },
 );
 

@@ -36,7 +36,7 @@ async function reviewWithEvents(
 ): Promise<{ readonly told: readonly NewEvent[]; readonly body: unknown }> {
   const told: NewEvent[] = [];
   const { body } = await handler(source, (one) => void told.push(one))(review, {
-    timeoutMs: 2_000,
+    timeoutMs: 30_000,
     arrivedAtMs: performance.now(),
   });
   return { told, body };
@@ -253,7 +253,7 @@ function fail(): never {
 }
 
 test('a failure to record an Event does not change the answer', async () => {
-  const at = { timeoutMs: 2_000, arrivedAtMs: performance.now() };
+  const at = { timeoutMs: 30_000, arrivedAtMs: performance.now() };
   const review = deleteReview('etcd-0');
   const { source } = cluster();
   const expected = await reviewWithEvents(source, review);

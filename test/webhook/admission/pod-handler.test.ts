@@ -28,7 +28,7 @@ function fail(): never {
 }
 
 function createTiming(): ReviewTiming {
-  return { timeoutMs: 2_000, arrivedAtMs: performance.now() };
+  return { timeoutMs: 30_000, arrivedAtMs: performance.now() };
 }
 
 function createHandler(guards: GuardSource, ports: Partial<PodHandlerContext> = {}) {

@@ -7,6 +7,7 @@ import { startServers, type RunningServers } from '../../../src/webhook/server/l
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import type { WebhookServer } from '../../../src/webhook/server/webhook-server.ts';
+import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
 import { findFreePort } from '../../harness/loopback.ts';
 import { until } from '../../harness/until.ts';
 import { createWebhook, RawConnection, send, type Answer } from './client.ts';
@@ -125,7 +126,9 @@ describe('shutdown', () => {
     const started = await start();
     const agent = new Agent({ keepAlive: true });
     const before = await send({ port: started.port, body: '{}', agent });
+    const clock = useFakeTimersInTest();
     const stopping = track(started.running.shutdown(1_000));
+    await clock.advance(999);
     expect(await readyz(started)).toMatchObject({
       status: 503,
       body: 'not ready: shutting down\n',
@@ -133,6 +136,7 @@ describe('shutdown', () => {
     const during = await send({ port: started.port, body: '{}', agent });
     const fresh = await send({ port: started.port, body: '{}' });
     expect(stopping.done()).toBe(false);
+    await clock.advance(1);
     await stopping.promise;
     expect(before.headers.connection).toBe('keep-alive');
     const closed = {
@@ -156,8 +160,8 @@ describe('shutdown', () => {
     const answer = send({ port: started.port, body: '{}', agent: new Agent({ keepAlive: true }) });
     await expect.poll(entered).toBe(1);
     const stopping = track(started.running.shutdown(0));
-    await expect.poll(() => unused.closed, { timeout: 3_000 }).toBe(true);
-    await expect.poll(() => halfOpen.closed, { timeout: 3_000 }).toBe(true);
+    await expect.poll(() => unused.closed).toBe(true);
+    await expect.poll(() => halfOpen.closed).toBe(true);
     expect(stopping.done()).toBe(false);
     open();
     expect(await answer).toEqual({
@@ -178,13 +182,16 @@ describe('shutdown', () => {
       certificate,
     });
     const running = await startServers({ webhook, metricsServer, listen: ANY, metricsListen: ANY });
+    const failures: unknown[] = [];
+    metricsServer.on('tlsClientError', (error) => failures.push(error));
     const accepted = once(metricsServer, 'connection');
     const silent = connectTcp(getPort(running.http), '127.0.0.1');
     silent.on('error', () => undefined).resume();
     await accepted;
     await running.shutdown(0);
-    await expect.poll(() => silent.closed, { timeout: 3_000 }).toBe(true);
-  }, 5_000);
+    await until('the connection is closed', () => silent.closed);
+    expect(failures).not.toContainEqual(expect.objectContaining({ code: 'ERR_TLS_HANDSHAKE_TIMEOUT' }));
+  });
 
   test('ends idle connections at once', async () => {
     const started = await start();

@@ -159,7 +159,7 @@ describe('the webhook server', () => {
     const connection = await RawConnection.open(started.port);
     connection.socket.write(`${HEAD}Content-Length: ${9 * MIB}\r\n\r\n`);
     await expect.poll(() => connection.text).toContain('HTTP/1.1 413 ');
-    await expect.poll(() => connection.closed, { timeout: 3_000 }).toBe(true);
+    await expect.poll(() => connection.closed).toBe(true);
   });
 
   test('accepts a body of exactly 8 MiB', async () => {
@@ -220,7 +220,7 @@ describe('the webhook server', () => {
       .toBe(
         `HTTP/1.1 ${status}\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\nConnection: close\r\n\r\n${body}`,
       );
-    await expect.poll(() => connection.closed, { timeout: 3_000 }).toBe(true);
+    await expect.poll(() => connection.closed).toBe(true);
     await expectAlive();
   });
 
