@@ -68,7 +68,7 @@ export interface ClusterObservation {
   readonly isTransient?: boolean;
   /** True if the claim of some pod could not be read. */
   readonly hasUnreadClaim?: boolean;
-  /** True if the pods form several clusters, and each removed pod answers. */
+  /** True if the pods form several clusters, and each removed pod answers or is already terminating. */
   readonly areInSeveralClusters?: boolean;
 }
 

@@ -264,7 +264,8 @@ function decideShrink(
     view,
     ...describeObstacle(obstacle),
     areInSeveralClusters:
-      view.memberListState === 'conflicting' && removedPods.every(({ name }) => answers.get(name)?.kind === 'status'),
+      view.memberListState === 'conflicting' &&
+      removedPods.every(({ name, terminating }) => terminating || answers.get(name)?.kind === 'status'),
     hasUnreadClaim: evidence.pods.some(({ isClaimUnread }) => isClaimUnread),
     lastCopyRisk: deletesClaims ? findLastCopyRisk(removedPods, view, answers) : undefined,
   });
