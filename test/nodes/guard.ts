@@ -81,6 +81,12 @@ export class Guard {
     await this.moveReplicasTo([...new Set([...used, ...active])].slice(0, REPLICAS));
   }
 
+  /** Fetches a replica's metrics inside its pod, since the NetworkPolicy admits only Prometheus. */
+  readMetrics(replica: V1Pod): Promise<string> {
+    const script = "fetch('http://127.0.0.1:8080/metrics').then((response) => response.text()).then(console.log)";
+    return kubectl('exec', '-n', NAMESPACE, getName(replica), '--', '/usr/local/bin/node', '-e', script);
+  }
+
   /** Returns the replica that holds the Lease, if one does. */
   async findLeaseHolder(): Promise<V1Pod | undefined> {
     const path = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases/etcd-guard-status`;

@@ -1,0 +1,115 @@
+import type { CoreV1EventList, V1Pod } from '@kubernetes/client-node';
+import assert from 'node:assert/strict';
+import type { Mode } from '../../../src/webhook/admission/mode.ts';
+import { readBlocks } from '../../harness/installation-pages.ts';
+import { MEMBERS } from '../etcd.ts';
+import { getName, getNode } from '../pods.ts';
+import { kubectl, run } from '../programs.ts';
+import { awaitHealthyVoters, awaitProtection, requestDeletion } from '../protection.ts';
+import type { Scenario, Stage } from '../scenario.ts';
+import { waitUntil } from '../wait.ts';
+
+const HEADINGS = { enforce: 'Switch to enforcing', audit: 'Switch back to audit mode' };
+
+interface EtcdGuardList {
+  readonly items: readonly { readonly metadata: { readonly uid: string }; readonly spec: unknown }[];
+}
+
+const getMode = (pod: V1Pod): Mode => (pod.spec?.containers[0]?.args?.includes('--mode=audit') ? 'audit' : 'enforce');
+
+/** Runs the command of docs/audit-mode.md, and waits until no replica of the other mode is left. */
+async function switchTo({ guard, etcd }: Stage, mode: Mode): Promise<void> {
+  const [command = ''] = readBlocks('docs/audit-mode.md', HEADINGS[mode]);
+  await run('bash', ['-ec', command.replace('CHART', 'deploy/chart')]);
+  await waitUntil('the old replicas are gone', () => [...guard.pods.values()].every((pod) => getMode(pod) === mode));
+  await guard.awaitReplicas();
+  await waitUntil(`the EtcdGuard shows the mode ${mode}`, async () => {
+    const shown = await kubectl('get', 'etcdguards', '-n', etcd.namespace, '-o', 'jsonpath={.items[*].status.mode}');
+    return shown.toLowerCase() === mode;
+  });
+}
+
+/** Returns what a switch must keep: the chart's other values, and the EtcdGuard. */
+async function readKept({ cluster, etcd }: Stage) {
+  const printed = await run('helm', ['get', 'values', 'etcd-guard', '-n', 'etcd-guard', '-o', 'json']);
+  const { mode: _mode, ...values }: Record<string, unknown> = JSON.parse(printed);
+  // Not all namespaces: that of the previous scenario may still be terminating.
+  const path = `/apis/etcd-guard.io/v1alpha1/namespaces/${etcd.namespace}/etcdguards`;
+  const { items } = await cluster.request<EtcdGuardList>('GET', path);
+  return { values, guards: items.map(({ metadata, spec }) => ({ uid: metadata.uid, spec })) };
+}
+
+/** Counts etcd-guard's leadership transfers in this etcd, by the replicas' counters and by the Events. */
+async function countTransfers({ cluster, guard, etcd }: Stage) {
+  const samples = (await Promise.all(guard.replicas.map((pod) => guard.readMetrics(pod))))
+    .flatMap((metrics) => metrics.split('\n'))
+    .filter((line) => line.startsWith('etcdguard_handoffs_total{') && line.includes(`"${etcd.namespace}"`))
+    .filter((line) => !line.includes('outcome="refused"'));
+  const path = `${etcd.path}/events?fieldSelector=reason=LeadershipMoved`;
+  const { items } = await cluster.request<CoreV1EventList>('GET', path);
+  return { counted: samples.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0), events: items.length };
+}
+
+/** Moves leadership to a node without a replica of etcd-guard, whose drain resets no counter. Returns that node. */
+async function isolateLeader({ nodes, guard, etcd }: Stage): Promise<string> {
+  const replicaNodes = new Set((await guard.awaitReplicas()).map(getNode));
+  const node = nodes.active.find((name) => !replicaNodes.has(name));
+  assert.ok(node, 'two replicas are on all three nodes');
+  await etcd.moveLeaderTo(etcd.getMemberOn(node));
+  return node;
+}
+
+async function drainLeader(stage: Stage): Promise<void> {
+  const { nodes, etcd, writer } = stage;
+  const node = await isolateLeader(stage);
+  await kubectl('drain', node, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=5m');
+  await writer.awaitWrite();
+  await nodes.uncordon(node);
+  await etcd.awaitMembers();
+  await awaitHealthyVoters(stage, MEMBERS.length);
+}
+
+async function rollOutEtcd({ etcd }: Stage): Promise<void> {
+  const readUids = () => MEMBERS.map((member) => etcd.pods.get(member)?.metadata?.uid);
+  const old = readUids();
+  await kubectl('rollout', 'restart', 'statefulset/etcd', '-n', etcd.namespace);
+  await waitUntil('every member is replaced', () => readUids().every((uid) => uid && !old.includes(uid)));
+  await etcd.awaitMembers();
+}
+
+async function disruptInAuditMode(stage: Stage): Promise<void> {
+  const { guard, etcd } = stage;
+  assert.equal(await requestDeletion(stage, await etcd.findLeader(), { dryRun: true }), 'allowed');
+  const listReplicas = () => guard.replicas.map(getName).toSorted();
+  const replicas = listReplicas();
+  await drainLeader(stage);
+  await rollOutEtcd(stage);
+  assert.deepEqual(listReplicas(), replicas, 'a replica was replaced, and its counters are lost');
+  assert.deepEqual(await countTransfers(stage), { counted: 0, events: 0 }, 'etcd-guard transferred leadership');
+}
+
+export const AUDIT: Scenario = {
+  name: 'audit-mode',
+  async run(stage) {
+    const { nodes } = stage;
+    const kept = await readKept(stage);
+    try {
+      await switchTo(stage, 'audit');
+      assert.deepEqual(await readKept(stage), kept);
+      await disruptInAuditMode(stage);
+    } finally {
+      // The other scenarios need an installation that enforces, and its new replicas need nodes.
+      await nodes.scheduleOnlyOn(nodes.active);
+      await switchTo(stage, 'enforce');
+    }
+    assert.deepEqual(await readKept(stage), kept);
+
+    // The control: it shows that the counters and the Events would have shown a transfer.
+    await awaitProtection(stage);
+    await drainLeader(stage);
+    await waitUntil('the transfer is counted and reported', async () => {
+      const { counted, events } = await countTransfers(stage);
+      return counted > 0 && events > 0;
+    });
+  },
+};
