@@ -13,8 +13,8 @@ export const IS_AUDIT_MODE = 'eq .Values.mode "audit"';
 const AUDIT_MODE = 'audit-mode';
 const OMITTED_NAME = 'deletion-protection-or-missing-crd.etcd-guard.io';
 
-export function isOmittedInAuditMode([, name]: Place): boolean {
-  return name === OMITTED_NAME;
+export function isOmittedInAuditMode([kind, name]: Place): boolean {
+  return kind === 'PrometheusRule' || name === OMITTED_NAME;
 }
 
 export function isWebhookFailurePolicy([kind = '', , list, , field]: Place): boolean {

@@ -101,10 +101,15 @@ export class AutoProtected {
     {
       prepare,
       controllers = [],
-    }: { readonly prepare?: (api: KubeApiserver) => Promise<void>; readonly controllers?: readonly string[] } = {},
+      apiArgs = [],
+    }: {
+      readonly prepare?: (api: KubeApiserver) => Promise<void>;
+      readonly controllers?: readonly string[];
+      readonly apiArgs?: readonly string[];
+    } = {},
   ): Promise<AutoProtected> {
     const network = await startServiceNetwork();
-    const api = await startKubeApiserver({ args: network.args });
+    const api = await startKubeApiserver({ args: [...network.args, ...apiArgs] });
     const cluster = new AutoProtected(program, api, network);
     await prepare?.(api);
     await cluster.install();

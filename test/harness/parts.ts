@@ -38,6 +38,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/access-components.test.ts': ['current kubectl'],
   'test/e2e/admission-policies.test.ts': [...CONTROLLERS, 'current kubectl'],
   'test/e2e/advice.test.ts': [...CONTROLLERS, 'jq', 'openssl'],
+  'test/e2e/audit-requests.test.ts': [...CONTROLLERS, 'helm', 'history'],
   'test/e2e/auto-protect-changes.test.ts': [...CONTROLLERS, 'helm'],
   'test/e2e/auto-protect.test.ts': [...CONTROLLERS, 'helm'],
   'test/e2e/canaries.test.ts': KUBERNETES,

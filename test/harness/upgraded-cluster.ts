@@ -37,14 +37,16 @@ export class UpgradedCluster {
     readonly firstHost: number;
     /** Controllers to run besides the garbage collector. */
     readonly controllers?: readonly string[];
+    readonly apiArgs?: readonly string[];
   }): Promise<UpgradedCluster> {
-    const { program, revision, flags = '', firstHost, controllers = [] } = options;
+    const { program, revision, flags = '', firstHost, controllers = [], apiArgs = [] } = options;
     const directory = await createTemporaryDirectory('upgraded');
     const chart = await unpackChart(directory, revision);
     const install = `helm install etcd-guard ${chart} -n etcd-guard --create-namespace ${flags}`;
     const cluster = await AutoProtected.start(program, {
       prepare: (api) => pasteHelm(api, directory, install),
       controllers,
+      apiArgs,
     });
     const hosts = [0, 1, 2].map((ordinal) => `127.0.0.${firstHost + ordinal}`);
     const clientPort = await findFreePort(hosts[0]);

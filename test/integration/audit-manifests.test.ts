@@ -75,6 +75,7 @@ function summarize(objects: readonly Manifest[]) {
     denials: listDenials(objects),
     exceptions: objects.filter(isException),
     hasPolicyForMissingCrd: objects.some(({ metadata }) => metadata.name.includes('missing-crd')),
+    hasAlertRules: objects.some(({ kind }) => kind === 'PrometheusRule'),
     flags: parseConfig(workload(findOnly(objects, 'Deployment')).container.args),
   };
 }
@@ -83,7 +84,13 @@ function summarize(objects: readonly Manifest[]) {
 function predictAuditMode(enforcing: readonly Manifest[]) {
   // The other flags decide what auto-protect writes into an EtcdGuard, which must not depend on the mode.
   const { exceptions, flags } = summarize(enforcing);
-  return { denials: [], exceptions, hasPolicyForMissingCrd: false, flags: { ...flags, mode: 'audit' } };
+  return {
+    denials: [],
+    exceptions,
+    hasPolicyForMissingCrd: false,
+    hasAlertRules: false,
+    flags: { ...flags, mode: 'audit' },
+  };
 }
 
 interface ValueSchema {

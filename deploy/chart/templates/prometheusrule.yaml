@@ -1,5 +1,5 @@
 {{- /* Made by `npm run chart` of deploy/webhook: change that. */}}
-{{- if .Values.monitoring.enabled }}
+{{- if and .Values.monitoring.enabled (not (eq .Values.mode "audit")) }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

@@ -43,6 +43,16 @@ patches:
       kind: ValidatingAdmissionPolicy
       metadata:
         name: deletion-protection-or-missing-crd.etcd-guard.io
+  # A trial must page nobody, and the alerts describe denials that audit mode never makes.
+  - target:
+      kind: PrometheusRule
+      name: etcd-guard
+    patch: |-
+      $patch: delete
+      apiVersion: monitoring.coreos.com/v1
+      kind: PrometheusRule
+      metadata:
+        name: etcd-guard
 # Unlike a patch, a replacement reaches every webhook without naming it. Its value has to come from an object, so it is
 # taken from a webhook that always fails open.
 replacements:

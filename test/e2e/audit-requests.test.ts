@@ -1,0 +1,378 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
+import { z } from 'zod';
+import { getField, toRecord } from '../../src/text/json.ts';
+import { DELETION_PROTECTION } from '../harness/auto-protected.ts';
+import { runCommand } from '../harness/command-line.ts';
+import { LATEST_RELEASE } from '../harness/earlier-program.ts';
+import type { CommandResult } from '../harness/etcd-cluster.ts';
+import type { KubeApiserver } from '../harness/kube-apiserver.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { until } from '../harness/until.ts';
+import { UpgradedCluster } from '../harness/upgraded-cluster.ts';
+
+// One table of requests runs against the recommended installation: enforcing, in audit mode, and in audit mode while
+// etcd-guard hangs or is stopped. Each request gets a new namespace, whose pods point to one real etcd that etcd-0 leads.
+
+interface Row {
+  readonly title: string;
+  /** Commands of kubectl that lead to the starting state. */
+  readonly before?: readonly string[];
+  readonly request: string;
+  /** Why enforcing denies the request. Absent if it is allowed. */
+  readonly reason?: string;
+  /** The label `kind` of the counter, or `policy` if the API server denies the request without asking etcd-guard. */
+  readonly kind?: 'Pod' | 'PersistentVolumeClaim' | 'StatefulSet' | 'ExclusiveLock' | 'policy';
+}
+
+const deletePod = (pod: string): string => `delete pod ${pod} --wait=false`;
+const evict = (pod: string): string => `create --raw /api/v1/namespaces/NS/pods/${pod}/eviction -f -`;
+/** Gives the pod an address at which nothing listens. */
+const disconnect = (pod: string): string =>
+  `patch pod ${pod} --subresource=status --type=merge -p {"status":{"podIP":"127.0.0.250","podIPs":[{"ip":"127.0.0.250"}]}}`;
+const DENY_SHUTDOWN = 'patch etcdguard etcd --type=merge -p {"spec":{"policy":{"shutdown":"Deny"}}}';
+
+const LEADER_EVICTION: Row = { title: 'evict the leader', request: evict('etcd-0') };
+const ROWS: readonly Row[] = [
+  { title: 'delete the leader', request: deletePod('etcd-0'), reason: 'LeaderProtected', kind: 'Pod' },
+  {
+    title: 'force-delete the leader',
+    request: `${deletePod('etcd-0')} --force --grace-period=0`,
+    reason: 'LeaderProtected',
+    kind: 'Pod',
+  },
+  {
+    title: 'delete the leader with break-glass',
+    before: ['annotate pod etcd-0 etcd-guard.io/break-glass=drill'],
+    request: deletePod('etcd-0'),
+  },
+  { title: 'delete a follower', request: deletePod('etcd-1') },
+  {
+    title: 'delete the second follower',
+    before: [deletePod('etcd-1')],
+    request: deletePod('etcd-2'),
+    reason: 'QuorumAtRisk',
+    kind: 'Pod',
+  },
+  {
+    title: 'delete a pod of an unreachable cluster',
+    before: ['etcd-0', 'etcd-1', 'etcd-2'].map(disconnect),
+    request: deletePod('etcd-1'),
+    reason: 'Unverifiable',
+    kind: 'Pod',
+  },
+  { title: 'delete a pod that is not etcd', before: ['run web --image=web'], request: deletePod('web') },
+  { title: 'evict a follower', request: evict('etcd-1') },
+  {
+    title: 'evict a follower while the other is unreachable',
+    before: [disconnect('etcd-2')],
+    request: evict('etcd-1'),
+    reason: 'QuorumAtRisk',
+    kind: 'Pod',
+  },
+  {
+    title: 'evict the leader while a follower is unreachable',
+    before: [disconnect('etcd-2')],
+    request: evict('etcd-0'),
+    reason: 'LeaderProtected',
+    kind: 'Pod',
+  },
+  { title: 'restart a follower', request: 'set image pod/etcd-1 etcd=etcd:next' },
+  {
+    title: 'restart a follower while the other is unreachable',
+    before: [disconnect('etcd-2')],
+    request: 'set image pod/etcd-1 etcd=etcd:next',
+    reason: 'QuorumAtRisk',
+    kind: 'Pod',
+  },
+  { title: 'scale to two', request: 'scale statefulset etcd --replicas=2' },
+  {
+    title: 'scale to one',
+    request: 'scale statefulset etcd --replicas=1',
+    reason: 'QuorumAtRisk',
+    kind: 'StatefulSet',
+  },
+  {
+    title: 'delete the StatefulSet with shutdown: Deny',
+    before: [DENY_SHUTDOWN],
+    request: 'delete statefulset etcd --wait=false',
+    reason: 'QuorumAtRisk',
+    kind: 'StatefulSet',
+  },
+  {
+    title: "delete a member's PVC",
+    request: 'delete pvc data-etcd-1 --wait=false',
+    reason: 'DataInUse',
+    kind: 'PersistentVolumeClaim',
+  },
+  {
+    title: 'delete the namespace',
+    request: 'delete namespace NS --wait=false',
+    reason: 'DeletionProtected',
+    kind: 'policy',
+  },
+  {
+    title: 'delete the EtcdGuard',
+    request: 'delete etcdguard etcd --wait=false',
+    reason: 'DeletionProtected',
+    kind: 'policy',
+  },
+  {
+    title: 'change a locked pod',
+    before: ['label pod etcd-1 aura=red'],
+    request: 'annotate pod etcd-1 note=changed',
+    reason: 'Locked',
+    kind: 'ExclusiveLock',
+  },
+  // It comes last, because enforcing moves the leadership of the etcd that all rows share.
+  LEADER_EVICTION,
+];
+
+const VALUES = [DELETION_PROTECTION, 'restarts.enabled=true', 'exclusiveLocks.enabled=true'];
+const AUDIT_POLICY = {
+  apiVersion: 'audit.k8s.io/v1',
+  kind: 'Policy',
+  omitStages: ['RequestReceived'],
+  rules: [
+    { level: 'Metadata', users: ['kubernetes-admin'], verbs: ['create', 'patch', 'update', 'delete'] },
+    { level: 'None' },
+  ],
+};
+/** The name sets a row's request apart from those that prepare it. */
+const AS_REQUESTER = ['--as=requester', '--as-group=system:masters'];
+const POLICY_ANNOTATION = 'validation.policy.admission.k8s.io/validation_failure';
+const POLL = { timeout: 60_000, interval: 200 };
+const auditEntrySchema = z.object({
+  objectRef: z.object({ namespace: z.string().optional() }).optional(),
+  annotations: z.record(z.string(), z.string()).default({}),
+});
+
+let upgraded: UpgradedCluster;
+let api: KubeApiserver;
+let directory: TemporaryDirectory;
+
+beforeAll(async () => {
+  directory = await createTemporaryDirectory('audit-requests');
+  const policy = join(directory.path, 'policy.json');
+  await writeFile(policy, JSON.stringify(AUDIT_POLICY));
+  upgraded = await UpgradedCluster.start({
+    program: inject('program'),
+    revision: LATEST_RELEASE,
+    firstHost: 246,
+    apiArgs: [
+      `--audit-policy-file=${policy}`,
+      `--audit-log-path=${join(directory.path, 'audit.log')}`,
+      '--audit-log-mode=blocking-strict',
+    ],
+  });
+  ({ api } = upgraded.cluster);
+});
+
+afterAll(async () => {
+  await upgraded?.stop();
+  await directory?.remove();
+});
+
+/** Runs kubectl in the namespace. An eviction reads its body from standard input. */
+function kubectl(namespace: string, command: string, ...flags: readonly string[]): Promise<CommandResult> {
+  const body = JSON.stringify({ metadata: { name: /pods\/(.+)\/eviction/.exec(command)?.[1] } });
+  return api.kubectlWith(body, ...command.replace('NS', namespace).split(' '), '-n', namespace, ...flags);
+}
+
+/** Creates a namespace in the row's starting state. */
+async function prepare(namespace: string, { before = [], kind }: Pick<Row, 'before' | 'kind'> = {}): Promise<void> {
+  await upgraded.runEtcd(namespace, kind === 'ExclusiveLock' ? { 'etcd-guard.io/lock': 'enabled' } : {});
+  await api.admin.create(`/api/v1/namespaces/${namespace}/serviceaccounts`, { metadata: { name: 'default' } });
+  await expect.poll(() => isProtected(namespace), POLL).toBe(true);
+  for (const command of before) expect(await kubectl(namespace, command)).toMatchObject({ exitCode: 0 });
+  if (kind === 'ExclusiveLock') await lock(namespace);
+}
+
+/** True once the quorum is enforced, all PVCs are recorded, and the API server applies the webhooks and the policy. */
+async function isProtected(namespace: string): Promise<boolean> {
+  const path = `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`;
+  const guard = await api.admin.get(path).catch(() => null);
+  const volumes = toRecord(guard?.status?.['volumes']);
+  if (Object.keys(volumes).length < 3 || getField(guard?.spec?.['policy'], 'quorum') !== 'Enforce') return false;
+  const byWebhook = await kubectl(namespace, deletePod('etcd-0'), '--dry-run=server');
+  const byPolicy = await kubectl(namespace, 'delete etcdguard etcd', '--dry-run=server');
+  return byWebhook.stderr.includes('etcd-0 leads') && byPolicy.stderr.includes('ValidatingAdmissionPolicy');
+}
+
+async function lock(namespace: string): Promise<void> {
+  await api.apply({
+    apiVersion: 'etcd-guard.io/v1alpha1',
+    kind: 'ExclusiveLock',
+    metadata: { name: 'red', namespace },
+    spec: { operations: ['UPDATE'], selector: { matchLabels: { aura: 'red' } }, exclusive: [] },
+  });
+  const tryChange = () => kubectl(namespace, 'annotate pod etcd-1 note=tried', '--dry-run=server');
+  await until('the lock applies', async () => (await tryChange()).stderr.includes('ExclusiveLock'), {
+    timeoutMs: 60_000,
+  });
+}
+
+/** Sends the row's request. Returns kubectl's result, and the annotations in the audit log without the webhooks' names. */
+async function send(namespace: string, { request }: Row) {
+  const result = await kubectl(namespace, request, ...AS_REQUESTER);
+  const lines = (await readFile(join(directory.path, 'audit.log'), 'utf8')).trim().split('\n');
+  const entries = lines
+    .filter((line) => line.includes('"requester"'))
+    .map((line) => auditEntrySchema.parse(JSON.parse(line)))
+    .filter(({ objectRef }) => objectRef?.namespace === namespace);
+  expect(entries).toHaveLength(1);
+  const annotations = Object.entries(entries[0]?.annotations ?? {}).map(
+    ([key, value]) => [key.replace(/^.*etcd-guard\.io\//, ''), value] as const,
+  );
+  return { ...result, annotations };
+}
+
+async function listCounts(metric: string, namespace: string): Promise<readonly string[]> {
+  const lines = (await upgraded.cluster.readMetrics()).split('\n');
+  return lines.filter(
+    (line) => line.startsWith(`${metric}{`) && line.includes(`"${namespace}"`) && !line.endsWith(' 0'),
+  );
+}
+
+async function listEvents(namespace: string, selector: string): Promise<readonly string[]> {
+  const events = await api.admin.list(`/api/v1/namespaces/${namespace}/events?fieldSelector=${selector}`);
+  return events.map((event) => String(Object(event).message));
+}
+
+function listLoggedReasons(namespace: string): readonly string[] {
+  const lines = upgraded.cluster.log.split('\n').filter((line) => line.includes('"wouldDeny":true'));
+  return lines
+    .map((line) => JSON.parse(line))
+    .filter((line) => line.namespace === namespace && line.dryRun !== true)
+    .map(({ reason }) => String(reason));
+}
+
+/** Returns the exit codes of `check` and `wait` for the leader and a follower, by every route. */
+async function readExitCodes(namespace: string): Promise<readonly number[]> {
+  const environment = { KUBECONFIG: api.kubeconfig };
+  const codes: number[] = [];
+  for (const via of ['direct', 'webhook', 'auto']) {
+    for (const command of [['check'], ['wait', '--for=deletable', '--timeout=0']]) {
+      for (const pod of ['etcd-0', 'etcd-1']) {
+        codes.push((await runCommand([...command, pod, '-n', namespace, `--via=${via}`], environment)).exitCode);
+      }
+    }
+  }
+  return codes;
+}
+
+const EXIT_CODES = [1, 0, 1, 0, 1, 0, 1, 0, 1, 0, 1, 0];
+const NUMBERED = ROWS.map((row, index) => [row.title, index, row] as const);
+
+describe('enforcing', () => {
+  beforeAll(() => upgraded.cluster.install(...VALUES));
+
+  test('check and wait deny the leader and allow a follower', async () => {
+    await prepare('enforce-check');
+    expect(await readExitCodes('enforce-check')).toStrictEqual(EXIT_CODES);
+  });
+
+  test.each(NUMBERED)('%s', async (_title, index, row) => {
+    const namespace = `enforce-${index}`;
+    await prepare(namespace, row);
+    const { exitCode, stderr, annotations } = await send(namespace, row);
+    expect(exitCode, stderr).toBe(row.reason === undefined ? 0 : 1);
+    expect(stderr).not.toContain('audit mode');
+    if (row.kind === 'policy') expect(stderr).toContain("Policy 'deletion-protection");
+    else if (row.reason !== undefined) expect(annotations).toContainEqual(['reason', row.reason]);
+    expect((await upgraded.etcd.waitForLeader()).name === 'etcd-0').toBe(row !== LEADER_EVICTION);
+  });
+});
+
+describe('in audit mode', () => {
+  beforeAll(async () => {
+    await upgraded.etcd.moveLeader('etcd-0');
+    await upgraded.cluster.install(...VALUES, 'mode=audit');
+    const tryDelete = () => kubectl('enforce-check', 'delete etcdguard etcd', '--dry-run=server');
+    await until('the policy only warns', async () => (await tryDelete()).exitCode === 0, { timeoutMs: 60_000 });
+  });
+
+  test('check and wait keep their exit codes, and check names the mode', async () => {
+    await prepare('audit-check');
+    expect(await readExitCodes('audit-check')).toStrictEqual(EXIT_CODES);
+    for (const via of ['direct', 'webhook']) {
+      const args = ['check', 'etcd-0', '-n=audit-check', `--via=${via}`];
+      expect((await runCommand(args, { KUBECONFIG: api.kubeconfig })).stderr).toContain('audit mode');
+    }
+  });
+
+  test('an invalid EtcdGuard is still rejected', async () => {
+    const patch = 'patch etcdguard etcd --type=merge -p {"spec":{"selector":{"matchLabels":{"-":"x"}}}}';
+    const { exitCode, stderr } = await kubectl('audit-check', patch);
+    expect({ exitCode, stderr }).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('advice.etcd-guard.io'),
+    });
+  });
+
+  test.each(NUMBERED)('%s', async (_title, index, row) => {
+    const namespace = `audit-${index}`;
+    const reasons = row.reason === undefined ? [] : [row.reason];
+    const reasonsOfWebhook = row.kind === 'policy' ? [] : reasons;
+    await prepare(namespace, row);
+    const { exitCode, stderr, annotations } = await send(namespace, row);
+    expect(exitCode, stderr).toBe(0);
+
+    const warned = [...stderr.matchAll(/would deny this request \((\w+)\): \S/g)].map(([, reason]) => reason);
+    expect(warned).toStrictEqual(reasons);
+    expect(stderr).not.toMatch(/kubectl|would let/);
+    expect(annotations.flatMap(([key, value]) => (key === 'would-deny' ? [value] : []))).toStrictEqual(
+      reasonsOfWebhook,
+    );
+    expect(annotations.some(([key]) => key === POLICY_ANNOTATION)).toBe(row.kind === 'policy');
+    expect(annotations).not.toContainEqual(['decision', 'deny']);
+    expect((await upgraded.etcd.waitForLeader()).name).toBe('etcd-0');
+
+    // After a StatefulSet is deleted, the garbage collector's requests for its pods are reported too.
+    const isOfRow = (line: string): boolean => row.kind !== 'StatefulSet' || line.includes('StatefulSet');
+    expect((await listCounts('etcdguard_audited_denials_total', namespace)).filter(isOfRow)).toStrictEqual(
+      reasonsOfWebhook.map((reason) => expect.stringMatching(`kind="${row.kind}",reason="${reason}",.* 1$`)),
+    );
+    await expect.poll(() => listLoggedReasons(namespace).slice(0, 1), POLL).toStrictEqual(reasonsOfWebhook);
+    const readEvents = async () => [...new Set((await listEvents(namespace, 'reason=WouldDeny')).filter(isOfRow))];
+    await expect
+      .poll(readEvents, POLL)
+      .toStrictEqual(reasonsOfWebhook.map((reason) => expect.stringMatching(`by requester .*\\(${reason}\\)`)));
+  });
+
+  test('nothing has counted as a denial or a transfer', async () => {
+    const counted = (await upgraded.cluster.readMetrics())
+      .split('\n')
+      .filter((line) => /^etcdguard_.* [1-9]/.test(line));
+    expect(counted).toContain('etcdguard_audit_mode 1');
+    expect(counted.filter((line) => /decision="deny"|^etcdguard_(lock_)?denials|handoffs/.test(line))).toStrictEqual(
+      [],
+    );
+    const events = await api.admin.list('/api/v1/events');
+    const refused = events.filter((event) => Object(event).action === 'Refused');
+    const namespaces = new Set(refused.map(({ metadata }) => metadata.namespace?.replace(/-.*/, '')));
+    expect([...namespaces]).toStrictEqual(['enforce']);
+    const locks = await api.admin.list('/apis/etcd-guard.io/v1alpha1/exclusivelocks');
+    expect(locks.map(({ status }) => status?.['denials'] ?? 0)).toStrictEqual([0, 1]);
+  });
+});
+
+describe('in audit mode, every request is allowed', () => {
+  /** Sends all requests at once, each in the namespace `PREFIX-INDEX`. Returns the errors. */
+  async function listDenials(prefix: string): Promise<readonly string[]> {
+    const results = await Promise.all(ROWS.map(({ request }, index) => kubectl(`${prefix}-${index}`, request)));
+    return results.filter(({ exitCode }) => exitCode !== 0).map(({ stderr }) => stderr);
+  }
+
+  test('while etcd-guard hangs', async () => {
+    for (const [index, row] of ROWS.entries()) await prepare(`hanging-${index}`, row);
+    await upgraded.cluster.withReplicaPaused(async () => expect(await listDenials('hanging')).toStrictEqual([]));
+  });
+
+  test('while etcd-guard is stopped', async () => {
+    for (const [index, row] of ROWS.entries()) await prepare(`stopped-${index}`, row);
+    await upgraded.cluster.stopReplica();
+    expect(await listDenials('stopped')).toStrictEqual([]);
+  });
+});
