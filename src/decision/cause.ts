@@ -27,6 +27,8 @@ export type PodCause =
   | { readonly kind: 'NodeCordoned' }
   | { readonly kind: 'Unscheduled'; readonly reason: string }
   | { readonly kind: 'Starting' }
+  /** The container runs, but its command only waits. */
+  | { readonly kind: 'ContainerIdle' }
   | { readonly kind: 'ContainerWaiting'; readonly reason: string | null }
   | {
       readonly kind: 'ContainerEnded';

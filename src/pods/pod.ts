@@ -4,6 +4,7 @@ import { nonEmpty, toStringMap } from '../text/json.ts';
 import { getLongRunningContainers, listContainerStatuses, mayChangeDirectory, mayHideOptions } from './containers.ts';
 import { getEtcdOptions } from './etcd-options.ts';
 import { getEtcdPaths } from './etcd-paths.ts';
+import { onlyIdles } from './idle.ts';
 import { getImageDefaults } from './image-defaults.ts';
 import { hasSignOfEtcd } from './signs.ts';
 import { getMounts, type Mount } from './volumes.ts';
@@ -17,6 +18,8 @@ export interface ContainerSnapshot {
   readonly looksLikeEtcd: boolean;
   /** True if `envFrom`, a script or a launcher may give etcd options that `etcd` lacks. */
   readonly mayHideOptions: boolean;
+  /** Set if the container's whole command only waits, so that it starts no etcd. */
+  readonly onlyIdles?: true;
   readonly mounts: readonly Mount[];
 }
 
@@ -119,6 +122,7 @@ export function toContainerSnapshot(container: Container, pod: Pod): ContainerSn
     ports: (container.ports ?? []).flatMap(({ containerPort }) => containerPort ?? []),
     looksLikeEtcd: hasSignOfEtcd(container),
     mayHideOptions: mayHideOptions(container),
+    ...(onlyIdles(container) && { onlyIdles: true }),
     etcd: {
       listenClientUrls: getOption('listen-client-urls'),
       dataDir: dataDir ?? imageDefaults.dataDir,

@@ -1,8 +1,10 @@
 import { afterAll, beforeAll, describe, expect, inject, test, type TestContext } from 'vitest';
 import { CLAIMS, getClaimName } from '../harness/claims.ts';
 import { askGateway } from '../harness/etcd-gateway.ts';
+import { createMemberRunner } from '../harness/etcd-pods.ts';
 import { GUARD_USER, GuardedCluster, getNode } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
+import type { KubeObject } from '../harness/kube-client.ts';
 import { MESH_PROXY } from '../harness/kubelet.ts';
 import {
   getReadiness,
@@ -107,6 +109,17 @@ function buildSpec(container: object, volumes: readonly object[]): NonNullable<S
     return { volumes, containers: [{ name: 'etcd', image: 'store:test', ports, ...container }] };
   };
 }
+
+const isIdle = ({ spec }: KubeObject): boolean => JSON.stringify(spec).includes('"sleep"');
+
+/** An idle pod starts no member, and is Ready at once, because a chart's diagnostic mode also removes the probes. */
+const runUnlessIdle: NonNullable<StatefulEtcdOptions['run']> = (etcd) => {
+  const runMember = createMemberRunner(etcd);
+  return async (pod) => {
+    const podIP = etcd.members.find(({ name }) => name === pod.metadata.name)?.host;
+    return isIdle(pod) ? { ...(podIP && { podIP }), stop: () => Promise.resolve() } : runMember(pod);
+  };
+};
 
 const twins = [
   ['with an EtcdGuard', {}],
@@ -218,6 +231,43 @@ describe.concurrent('etcd without a quorum', { timeout: 240_000 }, () => {
     await api.admin.delete(`${PODS}/${pods[1]}`);
     for (const pod of pods) await waitUntilReplaced(pod);
     await expect(db.etcd.waitHealthy()).resolves.toBeUndefined();
+  });
+
+  const likeBitnami = buildSpec(
+    {
+      image: 'bitnami/etcd:3.5.21-debian-12-r5',
+      env: [{ name: 'ETCD_DATA_DIR', value: '/bitnami/etcd/data' }],
+      volumeMounts: [
+        { name: 'data', mountPath: '/bitnami/etcd' },
+        { name: 'empty-dir', mountPath: '/opt/bitnami/etcd/conf/', subPath: 'app-conf-dir' },
+        { name: 'empty-dir', mountPath: '/tmp', subPath: 'tmp-dir' },
+      ],
+    },
+    [{ name: 'empty-dir', emptyDir: {} }],
+  );
+
+  test.for(twins)('gets into diagnostic mode and out of it when all members crash, %s', async ([, guard], context) => {
+    const { db, name, pods } = await startEtcd(context, { guard, spec: likeBitnami, run: runUnlessIdle });
+    const setCommand = (command: readonly string[] | null) => {
+      const template = { spec: { containers: [{ name: 'etcd', command }] } };
+      return api.kubectl('patch', 'statefulset', name, '-p', JSON.stringify({ spec: { template } }));
+    };
+    const waitForIdlePods = (count: number) => {
+      const isReached = (all: readonly KubeObject[]) => all.length === 3 && all.filter(isIdle).length === count;
+      return until(`${count} pods idle`, async () => isReached(await db.listPods()), WAIT);
+    };
+    await Promise.all(pods.map((pod) => db.etcd.killMember(pod)));
+    for (const pod of pods) await waitForReadiness(`${PODS}/${pod}`, 'False');
+    await setCommand(['sleep', 'infinity']);
+    // Depending on its version, the controller does not replace a pod while another one is not Ready.
+    for (const pod of await db.listPods()) if (!isIdle(pod)) await api.kubectl('delete', 'pod', pod.metadata.name);
+    await waitForIdlePods(3);
+    await setCommand(null);
+    await waitForIdlePods(2);
+    // The rollout waits until that pod is Ready, which takes a second member.
+    await api.admin.delete(`${PODS}/${pods[1]}`);
+    await expect(db.waitForRollout()).resolves.toBeUndefined();
+    await waitForIdlePods(0);
   });
 });
 

@@ -47,9 +47,11 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     ],
     [
       '… MEMBER is down',
-      "Another member's container has exited, or its pod waits for a cordoned node.",
+      "Another member's container has exited, can't start or only idles, or its pod waits for a cordoned node.",
       'If the pod waits for a cordoned node, uncordon that node.',
-      'If the container has exited, find out why: `kubectl logs MEMBER -n NS`. If the log is empty, the container may have failed to start: `kubectl describe pod MEMBER -n NS`.',
+      'If the container has exited, find out why: `kubectl logs MEMBER -n NS`.',
+      'If the container has not started, it has no log. Find out why: `kubectl describe pod MEMBER -n NS`.',
+      "If the container's command only idles, as in a chart's diagnostic mode, restore etcd's command in the pod template.",
       "If a new pod template fixes the problem, delete that member's pod yourself. A rollout starts at the highest ordinal, and may be blocked before it reaches that pod.",
       `Replace the member (${SEE_REPLACEMENT_STEPS}) only if the log says that it can't rejoin: its data is lost or damaged, or it was removed from the cluster.`,
     ],

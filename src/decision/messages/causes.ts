@@ -19,6 +19,7 @@ const PHRASES = {
   NothingBehindProxy: 'no answer behind its proxy',
   NodeCordoned: 'its pod has no node: a node that could run it is cordoned',
   Starting: 'it is starting',
+  ContainerIdle: "its container's command only idles",
   NotSent: 'the request could not be sent',
   NotGrpc: 'it does not speak gRPC',
   NotTls: 'TLS: it answers without TLS',

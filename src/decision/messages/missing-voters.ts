@@ -250,6 +250,24 @@ function describeDownMember(member: MemberView, context: RuleContext): MissingVo
       ],
     };
   }
+  const next = buildContainerAdvice(member, context);
+  return next === null ? null : { cause, next };
+}
+
+/** Advises on a member whose container is down. Returns null for any other member. */
+function buildContainerAdvice(member: MemberView, context: RuleContext): MissingVoter['next'] | null {
+  const name = getMemberName(member);
+  const { problem } = member;
+  if (problem?.kind === 'ContainerIdle') {
+    const restore = `restore etcd's command in the pod template, for example by turning off the chart's diagnosticMode`;
+    return [[restore], buildDeleteInsteadAdvice(name, context)];
+  }
+  // A container that never ran has no log.
+  if (problem?.kind === 'ContainerWaiting') {
+    return [
+      [`see why ${name} has not started`, `kubectl describe pod ${name} -n ${context.situation.target.namespace}`],
+    ];
+  }
   if (problem?.kind !== 'ContainerEnded') return null;
   const logs = `kubectl logs ${name} -c ${problem.container} -n ${context.situation.target.namespace}`;
   const fallbackAdvice = problem.isStuck
@@ -259,7 +277,7 @@ function describeDownMember(member: MemberView, context: RuleContext): MissingVo
         context,
       )
     : buildDeleteInsteadAdvice(name, context);
-  return { cause, next: [[`see why ${name} has ended`, logs], fallbackAdvice] };
+  return [[`see why ${name} has ended`, logs], fallbackAdvice];
 }
 
 function describeSilentMember(member: MemberView, context: RuleContext): MissingVoter {

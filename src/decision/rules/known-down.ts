@@ -79,7 +79,7 @@ function isSilentAndDataIsSafe(context: RuleContext): boolean {
 }
 
 const DOWN_CAUSE_TEXTS: Readonly<Record<DownCause, string>> = {
-  ContainersEnded: 'its container does not run, its node is Ready',
+  ContainersEnded: 'its container does not run etcd, its node is Ready',
   NodeOutOfService: 'its node is out of service',
 };
 

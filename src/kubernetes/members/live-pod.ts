@@ -183,10 +183,11 @@ export function areContainersDown(pod: LivePod, port: number): boolean {
   return containers.length > 0 && containers.every(({ name }) => isContainerDown(pod, name));
 }
 
-/** True if the container is waiting or terminated. One without a status may be running. */
+/** True if the container is waiting, is terminated or only idles. Any other without a status may be running. */
 export function isContainerDown(pod: LivePod, name: string): boolean {
   const state = pod.containerStatuses.find((status) => status.name === name)?.state;
-  return state === 'waiting' || state === 'terminated';
+  const isIdle = pod.containers.some((container) => container.name === name && container.onlyIdles);
+  return state === 'waiting' || state === 'terminated' || isIdle;
 }
 
 /** Returns etcd's containers if they are down, else those that declare the port, else all. */
@@ -209,8 +210,7 @@ export function explainStoppedMembers(
     const port = getMemberPort(spec, pod);
     // A stand-in's containers do not run the member.
     const hasStopped = spec.members.runOn !== 'Nodes' && areContainersDown(pod, port);
-    const stoppedNames = hasStopped ? getMemberContainers(pod, port).map(({ name }) => name) : [];
-    const explanation = explainStoppedMember(pod.status, new Set(stoppedNames), nowMs);
+    const explanation = explainStoppedMember(pod.status, hasStopped ? getMemberContainers(pod, port) : [], nowMs);
     if (explanation !== null) explanations.set(pod.name, explanation);
   }
   return explanations;

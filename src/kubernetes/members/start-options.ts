@@ -2,6 +2,7 @@ import type { Container, Pod } from '../../objects/pod.ts';
 import { getCommandLine, getLongRunningContainers, mayHideOptions } from '../../pods/containers.ts';
 import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { getEtcdPaths } from '../../pods/etcd-paths.ts';
+import { onlyIdles } from '../../pods/idle.ts';
 import { toContainerSnapshot, type ContainerSnapshot } from '../../pods/pod.ts';
 import { ApiError, isTransient, orApiError } from '../api/api.ts';
 import { applyConfigFile, type ReadConfigMap } from './config-file.ts';
@@ -49,7 +50,7 @@ function withUnknownDirectory(container: ContainerSnapshot): ContainerSnapshot {
 
 /** Adds the options that ConfigMaps give to a container. */
 function resolve(written: Container, context: PodContext): Promise<ResolvedContainer> {
-  const mayUseScript = mayHideOptions({ ...written, envFrom: [] });
+  const mayUseScript = mayHideOptions({ ...written, envFrom: [] }) && !onlyIdles(written);
   return mayUseScript ? resolveScript(written, context) : resolveVariables(written, context);
 }
 

@@ -1,5 +1,6 @@
 import type { ContainerStatus, PodStatus } from '../../objects/pod.ts';
 import { listContainerStatuses } from '../../pods/containers.ts';
+import type { ContainerSnapshot } from '../../pods/pod.ts';
 import type { PodCause } from '../../decision/cause.ts';
 import type { EtcdCluster } from '../../etcd/types.ts';
 
@@ -10,13 +11,23 @@ const STUCK_AFTER_RESTARTS = 5;
 /** The reasons for a container's end that say no more than its exit code. */
 const GENERIC_REASONS: ReadonlySet<string | null> = new Set(['Error', 'Completed']);
 
+/** The reasons for the end of a container that has no log: its process never started, or the kubelet lost it. */
+const NEVER_RAN_REASONS: ReadonlySet<string | null> = new Set([
+  'StartError',
+  'ContainerCannotRun',
+  'ContainerStatusUnknown',
+]);
+
+/** Matches the reasons why the kubelet can't create or start a container, such as `CreateContainerConfigError`. */
+const CANNOT_START = /Err|Image|RegistryUnavailable|SignatureValidationFailed/;
+
 /**
- * Explains why a member does not answer. Returns null if the pod is scheduled and none of the named containers is
- * known to be stopped.
+ * Explains why a member does not answer. Returns null if the pod is scheduled and none of its containers is known to
+ * be down.
  */
 export function explainStoppedMember(
   status: PodStatus | undefined,
-  containerNames: ReadonlySet<string>,
+  downContainers: readonly ContainerSnapshot[],
   nowMs: number,
 ): PodCause | null {
   const unscheduled = findFalseCondition(status, 'PodScheduled');
@@ -25,11 +36,13 @@ export function explainStoppedMember(
   const reason = getReason(unscheduled);
   if (reason !== null) return { kind: 'Unscheduled', reason };
   const stopped = listContainerStatuses(status).find(
-    (container) => containerNames.has(container.name) && isStopped(container),
+    (container) => downContainers.some(({ name }) => name === container.name) && isStopped(container),
   );
+  if (stopped === undefined)
+    return downContainers.some(({ onlyIdles }) => onlyIdles) ? { kind: 'ContainerIdle' } : null;
   // NaN if the time is missing or malformed; NaN never reaches STUCK_AFTER_MS.
   const unreadySinceMs = Date.parse(findFalseCondition(status, 'Ready')?.lastTransitionTime ?? '');
-  return stopped === undefined ? null : explainStoppedContainer(stopped, nowMs - unreadySinceMs);
+  return explainStoppedContainer(stopped, nowMs - unreadySinceMs);
 }
 
 function findFalseCondition(status: PodStatus | undefined, type: string) {
@@ -41,9 +54,20 @@ function isStopped({ state }: ContainerStatus): boolean {
 }
 
 function explainStoppedContainer(container: ContainerStatus, unreadyMs: number): PodCause {
-  const { name, state = {}, lastState, restartCount: restarts = 0 } = container;
+  const { state = {}, lastState } = container;
   const terminated = state.terminated ?? lastState?.terminated;
-  if (terminated === undefined) return explainWaiting(getReason(state.waiting));
+  const waitingReason = getReason(state.waiting);
+  // The log of an earlier run does not say why the container can't start now.
+  if (terminated === undefined || CANNOT_START.test(waitingReason ?? '')) return explainWaiting(waitingReason);
+  const reason = getReason(terminated);
+  return NEVER_RAN_REASONS.has(reason) ? explainWaiting(reason) : explainEnd(container, terminated, unreadyMs);
+}
+
+function explainEnd(
+  { name, restartCount: restarts = 0 }: ContainerStatus,
+  terminated: { readonly reason?: string; readonly exitCode?: number },
+  unreadyMs: number,
+): PodCause {
   const reason = getReason(terminated);
   return {
     kind: 'ContainerEnded',

@@ -221,7 +221,7 @@ test('does not offer to keep a PVC of a deleted owner that is Terminating alread
 test.each([
   ['ContainerCreating', 'has to wait: etcd-2 is starting.'],
   ['PodInitializing', 'has to wait: etcd-2 is starting.'],
-  ['ImagePullBackOff', 'bring etcd-2 back'],
+  ['ImagePullBackOff', 'see why etcd-2 has not started'],
 ])('says of a replaced pod in %s: "%s"', async (reason, words) => {
   const status = { containerStatuses: [{ name: 'etcd', state: { waiting: { reason } } }] };
   api.put(podObject('etcd-2', { spec: claimingSpec('etcd-2'), owner: 'etcd', status }));

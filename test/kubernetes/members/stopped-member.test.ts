@@ -56,6 +56,24 @@ test.each([
     undefined,
   ],
   [
+    'whose process could not be started',
+    { state: { terminated: { exitCode: 128, reason: 'StartError' } } },
+    'its container has not started: StartError',
+    undefined,
+  ],
+  [
+    'whose process never starts',
+    { state: waiting, lastState: { terminated: { exitCode: 128, reason: 'ContainerCannotRun' } }, restartCount: 7 },
+    'its container has not started: ContainerCannotRun',
+    undefined,
+  ],
+  [
+    'that can’t be created again after a crash',
+    { state: { waiting: { reason: 'CreateContainerConfigError' } }, lastState: crashed, restartCount: 1 },
+    'its container has not started: CreateContainerConfigError',
+    undefined,
+  ],
+  [
     'with a malformed reason',
     { state: { waiting: { reason: '$(reboot)' } } },
     'its container has not started',
@@ -95,6 +113,12 @@ test('reports nothing while etcd runs, even if another container has crashed', (
   const beside = { name: 'backup', state: crashed };
   const etcd = { name: 'etcd', state: { running: {} } };
   expect(explain({ containerStatuses: [beside, etcd] })).toBeUndefined();
+});
+
+test('reports a container that only idles, unless it is a sidecar', () => {
+  const [etcd, idle] = [{ name: 'etcd', ports: [{ containerPort: 2379 }] }, { command: ['sleep', 'infinity'] }];
+  expect(explain({}, { containers: [{ ...etcd, ...idle }] })).toEqual({ kind: 'ContainerIdle' });
+  expect(explain({}, { containers: [etcd, { name: 'tools', ...idle }] })).toBeUndefined();
 });
 
 test('reports a native sidecar like any other container', () => {
