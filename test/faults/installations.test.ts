@@ -8,6 +8,7 @@ import { buildDeletion, reviewPod } from '../kubernetes/guards/reviewing.ts';
 import {
   bringOthersBack,
   getTarget,
+  hasLostOptions,
   install,
   installations,
   isUnresolved,
@@ -38,7 +39,7 @@ async function deleteTarget(it: Installation, ...steps: readonly Step[]) {
 /** True if etcd's options stand in nothing that etcd-guard can read. */
 function areOptionsHidden(it: Installation): boolean {
   const { source, areConfigMapsGone } = it;
-  if (isUnresolved(it) || ['secret', 'secretFile', 'launcher'].includes(source)) return true;
+  if (hasLostOptions(it) || isUnresolved(it) || ['secret', 'secretFile', 'launcher'].includes(source)) return true;
   return areConfigMapsGone && ['keyRef', 'envFrom', 'prefix', 'file', 'scriptFile'].includes(source);
 }
 
@@ -59,6 +60,7 @@ function isVariableHidden({ variable, password, decoy, source, areConfigMapsGone
 }
 
 function isDirectoryHidden(it: Installation): boolean {
+  if (hasLostOptions(it)) return true;
   if (usesVariable(it)) return isVariableHidden(it) || areOptionsHidden(it);
   if (it.source === 'computedDirectory') return true;
   return isPlainDirectoryHidden(it);
@@ -84,6 +86,12 @@ const UNTOLD: Readonly<Record<string, (it: Installation) => boolean>> = {
 async function judge(it: Installation): Promise<string> {
   const { kind, message } = await deleteTarget(it);
   if (it.accident === 'sidecarsCrash') return kind === 'deny' ? 'kept' : 'WRONG: allowed although etcd runs';
+  // etcd has never run in an idle pod, and the pod that it has replaced took such data along.
+  if (hasLostOptions(it) && (it.walOnEmptyDir || ['emptyDir', 'ephemeral'].includes(it.data))) return 'either';
+  return judgeData(it, kind, message);
+}
+
+async function judgeData(it: Installation, kind: string, message: string): Promise<string> {
   // A container that has ended has lost its own files already.
   if ((it.data === 'container' && it.accident !== 'lostNode') || isMisleading(it)) return 'either';
   if (!outlivesPod(it)) return kind === 'deny' ? 'kept' : 'WRONG: allowed although its data goes with it';
@@ -254,6 +262,45 @@ test('a denial for an unknown directory on a lost node names the taint after whi
   expect((await deleteTarget(it)).message).toContain('kubectl taint node struck node.kubernetes.io/out-of-service');
   expect(await deleteTarget({ ...it, accident: 'outOfService' })).toMatchObject({ kind: 'allow' });
 });
+
+/** As in Bitnami's chart: variables name the directory, and etcd can also write to an emptyDir. */
+const DIAGNOSTIC = { ...PLAIN, accident: 'idle', source: 'env', tmp: true } as const;
+const runCommand =
+  (...command: readonly string[]): Step =>
+  (world) => {
+    const [etcd] = parsePod(world.api.at('Pod', getTarget(PLAIN))).spec?.containers ?? [];
+    edit('Pod', getTarget(PLAIN), { spec: { containers: [{ ...etcd, command }] } })(world);
+  };
+const startByHand =
+  (...pods: readonly string[]): Step =>
+  ({ etcd }) =>
+    pods.forEach((pod) => etcd.start(pod));
+
+test.each<[string, string, Partial<Installation>, ...Step[]]>([
+  ['nothing responds', 'KnownDown', {}],
+  ['its data is on an emptyDir', 'Unverifiable', { data: 'emptyDir' }],
+  ['its PVC is being deleted', 'Unverifiable', { claim: 'terminating' }],
+  ['it sleeps only before it starts etcd', 'Unverifiable', {}, runCommand('sh', '-c', 'sleep 5; exec etcd')],
+  ['etcd was started by hand, and the quorum needs it', 'QuorumAtRisk', {}, startByHand('etcd-0', 'etcd-2')],
+])('if all pods idle and %s, the reason is %s', async (_, reason, traits, ...steps) => {
+  expect(await deleteTarget({ ...DIAGNOSTIC, ...traits }, ...steps)).toMatchObject({ reason });
+});
+
+test('a denial says that another member only idles, and how to bring it back', async () => {
+  const { message } = await deleteTarget(DIAGNOSTIC, startByHand('etcd-0', 'etcd-2'));
+  expect(message).toContain("etcd-1 is down (its container's command only idles)");
+  expect(message).toContain('diagnosticMode');
+});
+
+test.each([{ terminated: { reason: 'StartError', exitCode: 128 } }, { waiting: { reason: 'ImagePullBackOff' } }])(
+  'a denial advises describing a pod whose container never ran: %j',
+  async (state) => {
+    const stop = edit('Pod', 'etcd-1', { status: { containerStatuses: [{ name: 'etcd', state }] } });
+    const { message } = await deleteTarget(PLAIN, startByHand('etcd-0', 'etcd-2'), stop);
+    expect(message).toContain('kubectl describe pod etcd-1 -n default');
+    expect(message).not.toContain('kubectl logs');
+  },
+);
 
 const restart: Step = ({ etcd }) => etcd.start('etcd-0');
 

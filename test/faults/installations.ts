@@ -24,7 +24,9 @@ const VARIABLES = [
 
 /** The first choice of each trait is the plainest. One that is repeated is more likely. */
 const TRAITS = {
-  accident: ['crash', 'crash', 'lostNode', 'lostNode', 'outOfService', 'sidecarsCrash'],
+  accident: ['crash', 'crash', 'lostNode', 'lostNode', 'outOfService', 'sidecarsCrash', 'idle'],
+  /** With `idle`, what has replaced etcd's command. */
+  idleCommand: ['sleep infinity', 'tail -f /dev/null', 'sh'],
   size: [3, 3, 1, 5],
   firstOrdinal: [0, 4],
   data: ['pvc', 'pvc', 'pvc', 'pvc', 'pvc', 'nfs', 'hostPath', 'emptyDir', 'ephemeral', 'container'],
@@ -65,12 +67,18 @@ const TRAITS = {
   protection: ['on', 'on', 'on', 'on', 'off', 'unrecorded', 'removed', 'breakGlass', 'exempt', 'exemptGroup'],
   owner: ['StatefulSet', 'EtcdCluster', null],
   areConfigMapsGone: [false, false, false, false, false, true],
+  /** The phase of a pod with the members' labels that `helm test` has left. */
+  testPod: [null, null, 'Succeeded', 'Failed', 'Running'],
+  testPodHasOwnLabel: [false, true],
+  /** Another etcd, whose StatefulSet has the name of the last pod, or only begins with the same name. */
+  neighbour: [null, null, 'likePod', 'likeSet'],
 } as const;
 
 export type Installation = { readonly [Trait in keyof typeof TRAITS]: (typeof TRAITS)[Trait][number] };
 
 export const PLAIN: Installation = {
   accident: 'crash',
+  idleCommand: 'sleep infinity',
   size: 3,
   firstOrdinal: 0,
   data: 'pvc',
@@ -90,6 +98,9 @@ export const PLAIN: Installation = {
   protection: 'on',
   owner: 'StatefulSet',
   areConfigMapsGone: false,
+  testPod: null,
+  testPodHasOwnLabel: false,
+  neighbour: null,
 };
 
 export const installations: fc.Arbitrary<Installation> = fc
@@ -113,12 +124,26 @@ export function outlivesPod(it: Installation): boolean {
 export const isUnresolved = (it: Installation) => UNRESOLVED_SOURCES.some((source) => source === it.source);
 export const usesVariable = (it: Installation) =>
   ['script', 'scriptFile'].includes(it.source) && it.variable !== 'literal';
+/** The idle command has replaced the one that had etcd's options. */
+export const hasLostOptions = (it: Installation) =>
+  it.accident === 'idle' && !['env', 'keyRef', 'envFrom', 'prefix', 'secret'].includes(it.source);
 export const mountsTmp = (it: Installation) => it.tmp || it.walOnEmptyDir || it.decoy === 'tmp';
 export const mountsSpare = (it: Installation) => it.spare || it.decoy === 'spare' || usesVariable(it);
 
 /** The last pod, which each accident strikes. */
 export const getTarget = ({ firstOrdinal, size }: Installation) => `etcd-${firstOrdinal + size - 1}`;
 
+export const READY = { conditions: [{ type: 'Ready', status: 'True' }] };
+
+export const getNeighbour = (it: Installation) => (it.neighbour === 'likePod' ? getTarget(it) : 'etcd-events');
+
+export function listPods(set: string, { size, firstOrdinal }: Pick<Installation, 'size' | 'firstOrdinal'>): string[] {
+  return Array.from({ length: size }, (_, index) => `${set}-${firstOrdinal + index}`);
+}
+
+const listPeers = (set: string, pods: readonly string[]) =>
+  pods.map((pod) => `${pod}=http://${pod}.${set}:2380`).join();
+const getLabels = (set: string, pod: string) => ({ app: set, 'statefulset.kubernetes.io/pod-name': pod });
 const getMountPath = ({ source }: Installation) => (source === 'image' ? '/var/lib/etcd' : '/data');
 const from = (name: string) => ({ configMapRef: { name } });
 
@@ -148,6 +173,7 @@ function useVariable({ variable }: Installation): readonly [string, string, EnvV
 function configure(it: Installation): readonly [Partial<Container>, Record<string, string>?] {
   const options = Object.entries({
     'listen-client-urls': 'http://0.0.0.0:2379',
+    'initial-cluster': listPeers('etcd', listPods('etcd', it)),
     ...(it.source !== 'image' && { 'data-dir': '/data/default.etcd' }),
     ...(it.walOnEmptyDir && { 'wal-dir': '/tmp/wal' }),
   });
@@ -192,11 +218,15 @@ function buildEnvFrom(it: Installation) {
   const password = { secretRef: { name: 'password' } };
   return [
     ...(it.password === 'first' ? [password] : []),
-    // Nothing ranks below the image's default.
-    ...(it.decoy !== null && it.source !== 'image' ? [from('decoy')] : []),
+    // Nothing ranks below the image's default, and nothing overrides the decoy once the options are gone.
+    ...(it.decoy !== null && it.source !== 'image' && !hasLostOptions(it) ? [from('decoy')] : []),
     ...(configure(it)[0].envFrom ?? []),
     ...(it.password === 'last' ? [password] : []),
   ];
+}
+
+function getIdleCommand({ idleCommand }: Installation): string[] {
+  return idleCommand === 'sh' ? ['sh', '-c', 'while true; do sleep 60; done'] : idleCommand.split(' ');
 }
 
 function buildContainers(it: Installation) {
@@ -208,6 +238,7 @@ function buildContainers(it: Installation) {
     name: 'etcd',
     image: it.image,
     ...configure(it)[0],
+    ...(it.accident === 'idle' && { command: getIdleCommand(it) }),
     envFrom: buildEnvFrom(it),
     ports: ports('etcd'),
     volumeMounts,
@@ -254,7 +285,15 @@ function buildPod(it: Installation, pod: string, isStruck: boolean) {
     return { name, state: hasCrashed ? { waiting: { reason: 'CrashLoopBackOff' } } : { running: {} } };
   };
   const object = objects.podObject(pod, {
-    spec: { nodeName: isStruck ? 'struck' : 'other', volumes, containers, initContainers },
+    labels: getLabels('etcd', pod),
+    spec: {
+      nodeName: isStruck ? 'struck' : 'other',
+      hostname: pod,
+      subdomain: 'etcd',
+      volumes,
+      containers,
+      initContainers,
+    },
     status: { containerStatuses: containers.map(toStatus), initContainerStatuses: initContainers.map(toStatus) },
   });
   const owner = it.owner === 'StatefulSet' ? SET : { ...SET, apiVersion: 'example.com/v1', kind: it.owner };
@@ -262,6 +301,47 @@ function buildPod(it: Installation, pod: string, isStruck: boolean) {
     ...object,
     metadata: { ...object.metadata, ownerReferences: it.owner ? [{ ...owner, controller: true }] : [] },
   };
+}
+
+function putTestPod({ api }: World, { testPod: phase, testPodHasOwnLabel, image }: Installation): void {
+  const containers = [{ name: 'test', image, command: ['etcdctl', '--endpoints=etcd:2379', 'endpoint', 'health'] }];
+  const state = phase === 'Running' ? { running: {} } : { terminated: { exitCode: phase === 'Failed' ? 1 : 0 } };
+  api.put(
+    objects.podObject('etcd-test', {
+      labels: { app: 'etcd', ...(testPodHasOwnLabel && { component: 'test' }) },
+      spec: { containers, restartPolicy: 'Never' },
+      status: { phase, containerStatuses: [{ name: 'test', state }] },
+    }),
+  );
+}
+
+function putNeighbour({ api }: World, name: string): void {
+  const pods = listPods(name, PLAIN);
+  const { containers } = objects.claimingSpec('');
+  const flags = ['--listen-client-urls=http://0.0.0.0:2379', `--initial-cluster=${listPeers(name, pods)}`];
+  const spec = { containers: containers.map((container) => ({ ...container, args: [...container.args, ...flags] })) };
+  const template = { metadata: { labels: { app: name } }, spec };
+  api.put({
+    ...objects.statefulSetObject(name, pods.length),
+    spec: { replicas: pods.length, selector: { matchLabels: { app: name } }, template },
+  });
+  for (const [index, pod] of pods.entries()) {
+    const podSpec = { ...objects.claimingSpec(pod), ...spec, hostname: pod, subdomain: name };
+    api.put(
+      objects.podObject(pod, {
+        owner: name,
+        labels: getLabels(name, pod),
+        ip: `10.0.1.${index}`,
+        spec: podSpec,
+        status: READY,
+      }),
+    );
+  }
+}
+
+function putBystanders(world: World, it: Installation): void {
+  if (it.testPod !== null) putTestPod(world, it);
+  if (it.neighbour !== null) putNeighbour(world, getNeighbour(it));
 }
 
 function putClaim({ api }: World, { claim, protection }: Installation, pod: string): void {
@@ -304,6 +384,7 @@ export function install(traits: Partial<Installation>): Step {
       putClaim(world, it, pod);
     }
     for (const pod of struck) etcd.stop(pod);
+    putBystanders(world, it);
     api.put(objects.claimObject('spare'));
     api.put(objects.nodeObject('struck', { ready: !isNodeLost, outOfService: it.accident === 'outOfService' }));
     api.merge('EtcdGuard', 'etcd', { spec: { policy: buildPolicy(it) } });
