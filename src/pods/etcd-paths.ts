@@ -76,8 +76,10 @@ function listValues(script: readonly TracedCommand[], name: string, inherited: s
     const own = mentions[index] ?? [];
     const mayGetFlag = index < collectedUntil && command.argv.some((word) => word.startsWith(UNKNOWN_VALUE));
     if (own.length > 0) collectedUntil = Math.max(collectedUntil, command.scope.end);
-    if (!starts.has(command) || own.length > 0 || mayGetFlag) return own;
-    return [command.environment.get(variable) ?? inherited];
+    // A launcher may pass on the text in its arguments, but etcd takes only the flag itself.
+    const hasFlag = isEtcd(command.argv[0]) ? command.argv.some((word) => isFlag(word, name)) : own.length > 0;
+    if (!starts.has(command) || hasFlag || mayGetFlag) return own;
+    return [...own, command.environment.get(variable) ?? inherited];
   });
 }
 
@@ -94,8 +96,7 @@ const OTHER_PROGRAM = /etcd[cu]tl\b/;
 
 /** Returns the values that a command gives a flag: as its own argument, or in text that another command may run. */
 function listMentions({ argv, assigned, words }: TracedCommand, name: string): readonly string[] {
-  if (OTHER_PROGRAM.test(argv[0] ?? '')) return [];
-  const flag = new RegExp(`^--?${name}(=|$)`);
+  if (!mentionsOption([...words, ...argv, ...assigned].join(' '), name) || OTHER_PROGRAM.test(argv[0] ?? '')) return [];
   const inText = new RegExp(
     String.raw`(?<![\w-])(?:--?${name}(?:=|[ \t\n\\]+|$)|${toVariableName(name)}=)["']?([^ \t\n"';&|)]*)`,
     'g',
@@ -103,7 +104,7 @@ function listMentions({ argv, assigned, words }: TracedCommand, name: string): r
   const findInText = (text: string) => Array.from(text.matchAll(inText), ([, value]) => value || UNKNOWN_VALUE);
   const values = [
     ...argv.flatMap((word, at) => {
-      if (!flag.test(word)) return findInText(word);
+      if (!isFlag(word, name)) return findInText(word);
       return word.includes('=') ? word.slice(word.indexOf('=') + 1) : (argv[at + 1] ?? UNKNOWN_VALUE);
     }),
     ...assigned.flatMap(findInText),
@@ -112,6 +113,10 @@ function listMentions({ argv, assigned, words }: TracedCommand, name: string): r
   const isHidden = values.length === 0 && words.some((word) => word.includes(`-${name}`) && isComputedFlag(word, name));
   // Another shell may expand what is left.
   return isHidden ? [UNKNOWN_VALUE] : values.map((value) => value.replace(/[$`\\*?[{~].*/s, UNKNOWN_VALUE));
+}
+
+function isFlag(word: string, name: string): boolean {
+  return /^--?([^=]*)/.exec(word)?.[1] === name;
 }
 
 function isComputedFlag(word: string, name: string): boolean {

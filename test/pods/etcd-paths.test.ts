@@ -69,11 +69,13 @@ test.each([
   'etcd --data-dir ~/a',
   'etcd ${SET:+--data-dir=/a}',
   'etcd --data-dir /a || etcd',
+  'OPTIONS=--data-dir=/a etcd',
   '[ -d /a ] && ARGS=--data-dir=/a; exec $ETCD $ARGS',
   'ETCD_DATA_DIR=/a; exec etcd',
   'export $(echo ETCD_DATA_DIR=/a); exec etcd',
   `A=/a; ${'A=$A$A; '.repeat(40)} etcd --data-dir "\${A%/}"`,
-  `${'#\n'.repeat(40_000)}etcd --data-dir /a`,
+  `#${'x'.repeat(70_000)}\netcd --data-dir /a`,
+  `${'true;'.repeat(6_000)}etcd --data-dir /a`,
   `etcd --data-dir ${'${A:-'.repeat(5_000)}/a${'}'.repeat(5_000)}`,
 ])('the data directory of script %# is unknown', (script) => {
   expect(readDataDir(script, { env })).toBe('?');

@@ -32,10 +32,13 @@ const ISOLATED: Scope = { end: 0 };
 
 const CLOSERS = { if: 'fi', case: 'esac', for: 'done', while: 'done', until: 'done', '{': '}', '(': ')' };
 
+/** Bounds the time for which one script blocks the event loop. Ten thousand tokens are well over a thousand lines. */
+const MAX_TOKENS = 10_000;
+
 /** Returns the simple commands of a script in written order, or null if the script can't be parsed. */
 export function parseCommands(script: string): readonly Command[] | null {
   const tokens = tokenize(script);
-  if (tokens === null) return null;
+  if (tokens === null || tokens.length > MAX_TOKENS) return null;
   const parser = new Parser();
   for (const { kind, text } of tokens) {
     if (kind === 'word') parser.addWord(text);
