@@ -37,7 +37,8 @@ test('reports the lag of a real event loop that is blocked', async () => {
     const untilMs = performance.now() + 250;
     while (performance.now() < untilMs);
     const seen = parseMilliseconds((await metrics.renderExposition('')).body)['max'] ?? 0;
-    return seen > 0 && seen;
+    // A busy machine has smaller lags of its own, which may be recorded before this one.
+    return seen > 100 && seen;
   });
   expect(max).toBeGreaterThan(100);
 });

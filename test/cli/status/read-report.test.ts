@@ -24,14 +24,6 @@ beforeEach(async () => {
   server = await FakeApiServer.start();
   await server.access(directory);
   held = [];
-});
-afterEach(async () => {
-  opened.close();
-  await server.stop();
-  await rm(directory, { recursive: true });
-});
-
-async function readReports(via: Via): Promise<readonly GuardReport[]> {
   const guards = {
     kind: 'cluster',
     kubeconfig: join(directory, 'kubeconfig'),
@@ -41,6 +33,14 @@ async function readReports(via: Via): Promise<readonly GuardReport[]> {
     { guards, namespace: null },
     { environment: {}, addOns: [], streams: captureOutput().streams },
   );
+});
+afterEach(async () => {
+  opened.close();
+  await server.stop();
+  await rm(directory, { recursive: true });
+});
+
+async function readReports(via: Via): Promise<readonly GuardReport[]> {
   return (await readStatusReport(opened, { name: 'etcd', namespace: null, via })).guards;
 }
 
