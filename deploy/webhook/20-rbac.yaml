@@ -89,9 +89,10 @@ rules:
   # create: an Event on a pod and on its EtcdGuard for each refusal, hand-off and break-glass.
   # patch: the count and the last words of an Event that is there, when the same happens again.
   # Without it answers are the same, and only the log tells of them afterwards.
+  # list: for `etcd-guard status` in this pod, which shows the etcd clusters that auto-protect has skipped.
   - apiGroups: ['']
     resources: [events]
-    verbs: [create, patch]
+    verbs: [create, patch, list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

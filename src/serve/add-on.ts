@@ -78,6 +78,7 @@ export interface RunningAddOn {
 /** The dependencies passed to the `servePage` hook. */
 export interface PageContext extends Pick<Telemetry, 'log'> {
   readonly source: StatusSource;
+  readonly mode: Mode;
   readonly version: string;
   /** The name of this replica's pod, or the host name. */
   readonly replica: string;

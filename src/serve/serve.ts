@@ -80,7 +80,7 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
   const getUnreadyReason = (): string | null => webhook.unreadyReason;
   metrics.collectReadiness(() => getUnreadyReason() === null);
   const replica = environment['POD_NAME'] || hostname();
-  const page = servePage?.({ source: backend.status, version, replica, getUnreadyReason, log });
+  const page = servePage?.({ source: backend.status, mode: config.mode, version, replica, getUnreadyReason, log });
   const metricsServer = createObservabilityServer({
     page: page?.routes,
     metrics,

@@ -12,6 +12,9 @@ const AUDITING = buildTrueCondition(
   'etcd-guard is in audit mode, and protects nothing: it allows every request, and reports those that it would deny',
 );
 
+/** The reason of a condition that is True, but has no effect in audit mode. ExclusiveLocks use it too. */
+export const AUDIT_MODE_REASON = AUDITING.reason;
+
 /** The reasons that themselves say that something is protected or denied. In audit mode they become AuditMode. */
 const PROTECTING_REASONS: ReadonlySet<string> = new Set(['QuorumSeen', 'ClaimsProtected']);
 
@@ -40,7 +43,7 @@ export function toAuditCondition<T extends ConditionState>(condition: T): T {
   if (!REASONS_WITH_ENFORCING_MESSAGE.has(reason)) return condition;
   return {
     ...condition,
-    reason: PROTECTING_REASONS.has(reason) ? AUDITING.reason : reason,
+    reason: PROTECTING_REASONS.has(reason) ? AUDIT_MODE_REASON : reason,
     message: `not enforced in audit mode. When enforcing: ${message}`,
   };
 }

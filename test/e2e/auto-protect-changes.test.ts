@@ -576,7 +576,7 @@ describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
     await cluster.install(DELETION_PROTECTION);
     await site.waitForGuard({ spec: { policy: { deletionProtection: true } } });
     const { stdout } = await cluster.api.kubectl(...'get etcdguards -n protected -o wide'.split(' '));
-    expect(stdout).toMatch(/DELETION PROTECTION\n.* true$/);
+    expect(stdout).toMatch(/DELETION PROTECTION +MODE\n.* true +Enforce$/);
     const args = ['status', '-n', 'protected', '--kubeconfig', cluster.api.kubeconfig];
     const status = await execa(process.execPath, [inject('program'), ...args]);
     expect(status.stdout).toContain('Deletion protection keeps data-etcd-0');

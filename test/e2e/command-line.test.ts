@@ -243,7 +243,7 @@ describe('the command line against a cluster', () => {
     });
 
     test('takes namespace and context as kubectl does', async () => {
-      const title = /^shop\/etcd +etcd-\d +3\/3 +2 +1$/m;
+      const title = /^shop\/etcd +etcd-\d +3\/3 +2 +1 +Enforce$/m;
       expect((await runEtcdGuard(['status'])).stdout).toMatch(title);
       expect((await runEtcdGuard(['status', 'etcd', '-A', '--context=bare'])).stdout).toMatch(title);
       const named = await runEtcdGuard(['status', '-n', NAMESPACE, '--context=bare', `--kubeconfig=${kubeconfig}`], {});
@@ -297,13 +297,13 @@ describe('the command line against a cluster', () => {
       await api.apply(buildGuard('second', 'etcd'));
       const result = await runEtcdGuard(['status', 'etcd']);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
-      expect(result.stdout).toMatch(/^shop\/etcd +etcd-\d +3\/3 +2 +0$/m);
+      expect(result.stdout).toMatch(/^shop\/etcd +etcd-\d +3\/3 +2 +0 +Enforce$/m);
       expect(result.stdout).toContain(
         '\nshop/etcd: EtcdGuard second has some of its pods too, so their deletion is denied: only one EtcdGuard may select a pod.\n',
       );
       await until('kubectl says the same', async () => {
         const { stdout } = await api.kubectl('get', 'etcdguards', 'etcd', '-n', NAMESPACE);
-        expect(stdout).toMatch(/^etcd +etcd-\d +3\/3 +2 +0 +\S+ +OverlapsAnotherGuard +\S+ *$/m);
+        expect(stdout).toMatch(/^etcd +etcd-\d +3\/3 +2 +0 +\S+ +OverlapsAnotherGuard +\S+ +Enforce$/m);
         return true;
       });
       await api.admin.delete(`${GUARDS}/second`);
@@ -543,7 +543,7 @@ describe('the command line against a cluster', () => {
     });
 
     test.each([
-      ['status -A', 0, /^shop\/etcd +LEADER +3\/3 +2 +1$/m],
+      ['status -A', 0, /^shop\/etcd +LEADER +3\/3 +2 +1 +Enforce$/m],
       ['check LEADER -n shop', 1, /^deny \(LeaderProtected\): LEADER leads/],
       ['check node/node -n shop', 1, /^node +shop\/LEADER +no /m],
       ['wait FOLLOWER -n shop --for=deletable', 0, /^allow \(Spared\): FOLLOWER follows/],
@@ -586,7 +586,10 @@ describe('the command line against a cluster', () => {
     test('who may read EtcdGuards and pods gets answers from status and check', async () => {
       const { leader } = await readRoles();
       const reader = { KUBECONFIG: await createUserWith('reader', ...READS) };
-      expect(await runEtcdGuard(['status'], reader)).toMatchObject({ exitCode: 0, stderr: '' });
+      expect(await runEtcdGuard(['status'], reader)).toMatchObject({
+        exitCode: 0,
+        stderr: expect.stringMatching(/^etcd-guard: etcd clusters that auto-protect has skipped are not shown: .*\n$/),
+      });
       expect(await runEtcdGuard(['check', leader.name], reader)).toMatchObject({ exitCode: 1 });
       const through = await runEtcdGuard(['check', leader.name, '--via=webhook'], reader);
       expect(through).toMatchObject({ exitCode: 3, stdout: '' });
@@ -880,7 +883,7 @@ describe('the command line against a cluster', () => {
       await api.admin.patch(`${GUARDS}/etcd/status`, { status });
       const shown = await runEtcdGuard(['status']);
       expect(shown).toMatchObject({ exitCode: 3, stderr: '' });
-      expect(shown.stdout).toMatch(new RegExp(`^shop/etcd +${leader.name} +3/3 +2 +1$`, 'm'));
+      expect(shown.stdout).toMatch(new RegExp(`^shop/etcd +${leader.name} +3/3 +2 +1 +Enforce$`, 'm'));
       expect(shown.stdout).toMatch(new RegExp(`^${leader.name} +Leader +Healthy +\\S+ +\\?$`, 'm'));
       expect(shown.stdout).toMatch(
         /\nshop\/etcd: No member answers from here \(etcd-0: .+\)\. This is what etcd-guard has recorded, \d+ s ago\.\n/,
@@ -944,7 +947,7 @@ describe('the command line against a cluster', () => {
       return /names no leader.*QuorumLost/.test(result.stdout) ? result : undefined;
     });
     expect(lost).toMatchObject({ exitCode: 3, stderr: '' });
-    expect(lost.stdout).toMatch(/^shop\/etcd +none +0\/3 +2 +0$/m);
+    expect(lost.stdout).toMatch(/^shop\/etcd +none +0\/3 +2 +0 +Enforce$/m);
     expect(lost.stdout).toContain(
       '\nshop/etcd: Voters and quorum are those of the last member list that a quorum agreed on',
     );

@@ -516,6 +516,7 @@ describe('on a real API server', () => {
     ['get services -n etcd'],
     ['create events -n etcd'],
     ['patch events -n etcd'],
+    ['list events -A'],
     ['get secrets/etcd-guard-tls -n etcd-guard'],
     ['update secrets/etcd-guard-tls -n etcd-guard'],
     ['create secrets -n etcd-guard'],

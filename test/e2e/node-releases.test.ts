@@ -88,7 +88,7 @@ describe('a cluster with one replica on Node 22, one on Node 26, and members tha
     const { leader, first } = await etcd.readRoles();
     const status = await run(node, 'status');
     expect(status).toMatchObject({ exitCode: 0, stderr: '' });
-    expect(status.stdout).toMatch(new RegExp(`^default/etcd +${leader.name} +3/3 +2 +1$`, 'm'));
+    expect(status.stdout).toMatch(new RegExp(`^default/etcd +${leader.name} +3/3 +2 +1 +Enforce$`, 'm'));
     const asked = await run(node, 'check', first.name, '--via=webhook');
     expect(asked).toMatchObject({ exitCode: 0, stderr: '' });
     const moved = await run(node, 'handoff', '--yes', `--to=${first.name}`);

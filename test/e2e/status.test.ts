@@ -183,7 +183,7 @@ describe('the status of an EtcdGuard, with two replicas', () => {
     await api.admin.patch(NAMESPACE, { metadata: { labels: { 'etcd-guard.io/protect': null } } });
     await waitForStatus({ reason: 'NamespaceNotLabelled', health: '3/3' });
     const { stdout } = await api.kubectl('get', 'etcdguards');
-    expect(stdout).toMatch(/^etcd +etcd-\d +3\/3 +2 +1 +\S+ +NamespaceNotLabelled +\S+ *$/m);
+    expect(stdout).toMatch(/^etcd +etcd-\d +3\/3 +2 +1 +\S+ +NamespaceNotLabelled +\S+ +Enforce$/m);
     const status = await read();
     const accepted = status.conditions.find(({ type }) => type === 'Accepted');
     expect(accepted).toMatchObject({ status: 'False', reason: 'NamespaceNotLabelled' });
@@ -243,7 +243,7 @@ describe('problems that the count of healthy voters does not show, or that waiti
     });
     const [, id = ''] = /^Member +([0-9a-f]+) added/.exec(added) ?? [];
     await waitForStatus({ health: '3/3', disruptionsAllowed: 1, reason: 'LearnerNotInSync' });
-    expect(await readRow()).toMatch(/^etcd +etcd-\d +3\/3 +2 +1 +\S+ +LearnerNotInSync +\S+ *$/);
+    expect(await readRow()).toMatch(/^etcd +etcd-\d +3\/3 +2 +1 +\S+ +LearnerNotInSync +\S+ +Enforce$/);
     const said = `learner ${id} has never started: it has no pod`;
     expect((await read()).conditions.find(({ type }) => type === 'Resilient')?.message).toBe(said);
     expect(await readSamples('etcdguard_cluster_learner_in_sync{')).toStrictEqual({
@@ -361,7 +361,7 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
     expect((await etcd.remove(leader.name)).stderr).toContain("etcd-guard can't reach etcd cluster");
     await expect(etcd.evict(second.name)).rejects.toThrow(/etcd-guard can't reach etcd cluster/);
     await waitForStatus({ health: '0/3', quorum: 2, voters: 3, reason: 'NoAgreedMemberList' });
-    expect(await readRow()).toMatch(/^etcd +0\/3 +2 +0 +\S+ +NoAgreedMemberList +\S+ *$/);
+    expect(await readRow()).toMatch(/^etcd +0\/3 +2 +0 +\S+ +NoAgreedMemberList +\S+ +Enforce$/);
     expect(await readSamples('etcdguard_cluster_voters{')).toMatchObject({
       'etcdguard_cluster_voters{guard="etcd",health="healthy",namespace="default"}': 0,
       'etcdguard_cluster_voters{guard="etcd",health="unhealthy",namespace="default"}': 0,
@@ -395,7 +395,7 @@ describe('when replicas stop', () => {
     // What the last look of ten minutes ago would have left.
     const lastCheckTime = new Date(Date.now() - 11 * 60_000).toISOString();
     await api.admin.patch(`${GUARD}/status`, { status: { lastCheckTime, health: '2/3' } });
-    expect(await readRow()).toMatch(/^etcd +etcd-\d +2\/3 +2 +1 +\S+ +11m *$/);
+    expect(await readRow()).toMatch(/^etcd +etcd-\d +2\/3 +2 +1 +\S+ +11m +Enforce$/);
     expect(await readPrinted()).toContain('default/etcd: It has not been checked for 11 min: ');
   });
 });

@@ -94,6 +94,7 @@ rules:
     verbs:
       - create
       - patch
+      - list
 {{- if .Values.autoProtect.enabled }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -3,6 +3,7 @@ import { formatSelector } from '../../kubernetes/guards/label-selector.ts';
 import { parseLock, getRawStatus, getLockResource } from './cluster/resource.ts';
 import { formatActors } from './cluster/status.ts';
 import { isUnexpired } from './evaluate.ts';
+import { AUDIT_MODE_REASON } from '../../status/mode.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { buildDocument, type ObjectReport } from '../../cli/status/report.ts';
 
@@ -65,5 +66,6 @@ function formatInForce(
   const condition = conditions.find(({ type }) => type === 'InForce');
   // The lock has not expired, so an Expired condition is stale: spec.until was changed since.
   if (condition === undefined || condition.reason === 'Expired') return '?';
-  return `${condition.status === 'True' ? 'yes' : 'no'} (${condition.reason})`;
+  const isEnforced = condition.status === 'True' && condition.reason !== AUDIT_MODE_REASON;
+  return `${isEnforced ? 'yes' : 'no'} (${condition.reason})`;
 }

@@ -1,4 +1,5 @@
 import type { DecisionRecord } from '../../webhook/admission/events.ts';
+import type { Mode } from '../../webhook/admission/mode.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { renderVerdictBadge } from './guard-card.ts';
 import { html, renderTable, type Html } from './html.ts';
@@ -56,15 +57,19 @@ export function filterDecisions(decisions: readonly LoggedDecision[], query: Pag
   );
 }
 
-const COLUMNS = ['Time', 'Pod', 'Asked', 'Allowed?', 'Message to the caller'];
+const COLUMNS = {
+  enforce: ['Time', 'Pod', 'Asked', 'Allowed?', 'Message to the caller'],
+  audit: ['Time', 'Pod', 'Asked', 'Allowed?', 'Message when enforcing'],
+};
 const CAPTION = 'The last decisions of this replica, newest first';
 
 /** Renders the filtered decisions. `totalCount` is the count before filtering. */
-export function renderDecisionTable(filtered: readonly LoggedDecision[], totalCount: number): Html {
+export function renderDecisionTable(filtered: readonly LoggedDecision[], totalCount: number, mode: Mode): Html {
   const [newest] = filtered;
   const emptyText = totalCount === 0 ? 'None yet.' : `None of the last ${totalCount} matches the filter.`;
   // The page's script announces this text to screen readers when it changes.
-  const announcement = newest && `${formatOperation(newest)} of ${newest.pod}: ${newest.decision}, ${newest.reason}.`;
+  const announcement =
+    newest && `${formatOperation(newest)} of ${newest.pod}: ${formatDecision(newest, mode)}, ${newest.reason}.`;
   return html`<div
     class="scrolls"
     id="decisions"
@@ -73,11 +78,11 @@ export function renderDecisionTable(filtered: readonly LoggedDecision[], totalCo
     aria-label="Table of decisions"
     tabindex="0"
   >
-    ${newest ? renderTable('decisions', COLUMNS, { caption: CAPTION, rows: filtered.map(renderRow) }) : html`<p class="nothing">${emptyText}</p>`}
+    ${newest ? renderTable('decisions', COLUMNS[mode], { caption: CAPTION, rows: filtered.map((entry) => renderRow(entry, mode)) }) : html`<p class="nothing">${emptyText}</p>`}
   </div>`;
 }
 
-function renderRow(entry: LoggedDecision): Html {
+function renderRow(entry: LoggedDecision, mode: Mode): Html {
   const { time } = entry;
   return html`<tr role="row">
     <td role="cell">
@@ -92,9 +97,13 @@ function renderRow(entry: LoggedDecision): Html {
       }
     </th>
     <td role="cell">${formatOperation(entry)}${entry.dryRun && html` <span class="flag">dry run</span>`}</td>
-    <td role="cell">${renderVerdictBadge(entry.decision, entry.reason)}</td>
+    <td role="cell">${renderVerdictBadge(entry.decision, entry.reason, mode)}</td>
     <td role="cell" class="message" dir="auto">${entry.message}</td>
   </tr>`;
+}
+
+function formatDecision({ decision }: LoggedDecision, mode: Mode): string {
+  return mode === 'audit' && decision !== 'allow' ? 'would deny' : decision;
 }
 
 function formatOperation({ operation }: LoggedDecision): string {

@@ -4,8 +4,10 @@ import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { formatStatusColumns } from '../../status/cluster-status.ts';
 import type { Observation, ListedGuard } from '../../status/observation.ts';
 import { describeDeletionProtection } from '../../status/deletion-protection.ts';
+import { MODE_NAMES } from '../../status/mode.ts';
 import { describeProblems } from '../../status/problems.ts';
 import { describeWeaknesses, getOverallHealth, type OverallHealth } from '../../status/weaknesses.ts';
+import type { Mode } from '../../webhook/admission/mode.ts';
 import { html, type Html, renderTable } from './html.ts';
 import type { ObservationResult } from './observation-cache.ts';
 import { renderDiagram } from './diagram.ts';
@@ -114,9 +116,15 @@ function buildObservedContent(observation: Observation): CardContent {
   return {
     health: needsAttention ? 'trouble' : getOverallHealth(observation.view),
     stateText,
-    deletableText,
+    deletableText: isAuditMode(observation)
+      ? `Not protected in audit mode. When enforcing: ${deletableText}`
+      : deletableText,
     details,
   };
+}
+
+function isAuditMode({ status }: Observation): boolean {
+  return status.mode === MODE_NAMES.audit;
 }
 
 const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Unverifiable', 'AmbiguousGuard']);
@@ -163,21 +171,27 @@ function renderVerdictCell({ verdict, name }: PodRow, observation: Observation):
   const { policy } = observation.guard;
   if (verdict === null) return html`<span class="lag">No pod is known that could be deleted.</span>`;
   const { decision, reason, message } = verdict;
+  const mode = isAuditMode(observation) ? 'audit' : 'enforce';
   const handsOffOnDrain =
-    reason === 'LeaderProtected' && (policy.leader === 'HandOff' || policy.handOff.includes('Evictions'));
-  return html`${renderVerdictBadge(decision, reason)}
+    mode === 'enforce' &&
+    reason === 'LeaderProtected' &&
+    (policy.leader === 'HandOff' || policy.handOff.includes('Evictions'));
+  return html`${renderVerdictBadge(decision, reason, mode)}
     <p>
       ${describeReason(verdict, observation)}${handsOffOnDrain && ' For kubectl drain, etcd-guard moves leadership away first, if it can.'}
     </p>
     <details>
-      <summary>What the caller would read<span class="hidden"> about ${name}</span></summary>
+      <summary>
+        What the caller would read${mode === 'audit' && ' when enforcing'}<span class="hidden"> about ${name}</span>
+      </summary>
       <p class="message" dir="auto">${message}</p>
     </details>`;
 }
 
 /** Renders a verdict with text and a symbol, so that it does not depend on colour. */
-export function renderVerdictBadge(decision: 'allow' | 'deny' | 'error', reason: string): Html {
-  const { kind, sign, label } = BADGES[reason === 'KnownDown' ? 'down' : decision];
+export function renderVerdictBadge(decision: 'allow' | 'deny' | 'error', reason: string, mode: Mode): Html {
+  const verdict = mode === 'audit' && decision !== 'allow' ? 'wouldDeny' : decision;
+  const { kind, sign, label } = BADGES[reason === 'KnownDown' ? 'down' : verdict];
   return html`<p class="verdict ${kind}">
     <span class="mark" aria-hidden="true">${sign}</span>${label} <code>${reason}</code>
   </p>`;
@@ -188,5 +202,6 @@ const BADGES = {
   allow: { kind: 'ok', sign: '✓', label: 'Yes' },
   down: { kind: 'warning', sign: '!', label: 'Yes' },
   deny: { kind: 'danger', sign: '✕', label: 'No' },
+  wouldDeny: { kind: 'danger', sign: '!', label: 'Would deny' },
   error: { kind: 'warning', sign: '!', label: 'Failed' },
 };

@@ -2,6 +2,7 @@ import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import type { BriefVerdict, Observation } from '../../status/observation.ts';
 import { compareNames } from '../../text/compare-names.ts';
+import type { Mode } from '../../webhook/admission/mode.ts';
 import { html, type Html, renderTable } from './html.ts';
 import { renderVerdictBadge } from './guard-card.ts';
 
@@ -49,11 +50,11 @@ const MAX_NODES = 100;
 const COLUMNS = ['Node', 'May it be drained now?', 'Why'];
 
 /** Renders the node table. It is empty if no nodes are known, as with guards from files. */
-export function renderNodeTable(nodes: readonly NodeDrainVerdict[]): Html {
-  return html`<div id="nodes">${nodes.length > 0 && renderNodesSection(nodes)}</div>`;
+export function renderNodeTable(nodes: readonly NodeDrainVerdict[], mode: Mode): Html {
+  return html`<div id="nodes">${nodes.length > 0 && renderNodesSection(nodes, mode)}</div>`;
 }
 
-function renderNodesSection(nodes: readonly NodeDrainVerdict[]): Html {
+function renderNodesSection(nodes: readonly NodeDrainVerdict[], mode: Mode): Html {
   const omittedCount = nodes.length - MAX_NODES;
   return html`<section aria-labelledby="nodes-title">
     <h2 id="nodes-title">Nodes</h2>
@@ -62,19 +63,19 @@ function renderNodesSection(nodes: readonly NodeDrainVerdict[]): Html {
       <code>${formatGuardCommand('check node/NAME node/NAME')}</code>.
     </p>
     <div class="scrolls" role="region" aria-labelledby="nodes-title" tabindex="0">
-      ${renderTable('decisions', COLUMNS, { rows: nodes.slice(0, MAX_NODES).map(renderRow) })}
+      ${renderTable('decisions', COLUMNS, { rows: nodes.slice(0, MAX_NODES).map((node) => renderRow(node, mode)) })}
     </div>
     ${omittedCount > 0 && html`<p class="aside">and ${omittedCount} more: see the JSON.</p>`}
   </section>`;
 }
 
-function renderRow({ node, decision, pods }: NodeDrainVerdict): Html {
+function renderRow({ node, decision, pods }: NodeDrainVerdict, mode: Mode): Html {
   const deciding = pods.filter((pod) => pod.decision === decision);
   const messages = deciding.map((pod) => html`<bdi class="by">${pod.guard}</bdi><bdi>${pod.message}</bdi>`);
   const reasons = new Set(deciding.map(({ reason }) => reason));
   return html`<tr role="row">
     <th scope="row" role="rowheader"><bdi>${node}</bdi></th>
-    <td role="cell">${renderVerdictBadge(decision, [...reasons].join(', '))}</td>
+    <td role="cell">${renderVerdictBadge(decision, [...reasons].join(', '), mode)}</td>
     <td role="cell" class="message">${messages}</td>
   </tr>`;
 }

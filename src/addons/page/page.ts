@@ -11,7 +11,7 @@ import { STYLE } from './style.ts';
 import type { PageContext } from '../../serve/add-on.ts';
 
 /** The data shown on every page. */
-interface PageFrame extends Pick<PageContext, 'version' | 'replica'> {
+interface PageFrame extends Pick<PageContext, 'version' | 'replica' | 'mode'> {
   readonly query: PageQuery;
   /** The reason why the replica is not ready, or null if it is ready. */
   readonly unreadyReason: string | null;
@@ -40,7 +40,7 @@ const SCRIPT_ELEMENT = trustMarkup(`<script>${SCRIPT}</script>`);
 
 /** Renders the HTML document of the status page. */
 export function renderPage(
-  { version, replica, query, unreadyReason }: PageFrame,
+  { version, replica, mode, query, unreadyReason }: PageFrame,
   { summary, guards, nodes, decisions }: LiveParts,
 ): string {
   const title = query.guard === '' ? 'etcd-guard' : `${query.guard} · etcd-guard`;
@@ -59,7 +59,7 @@ export function renderPage(
         <header class="top">
           <div>
             <h1><a href="./">etcd-guard</a> <small>${version}</small></h1>
-            <p>Keeps etcd pods from being deleted while they lead or are needed for the quorum.</p>
+            <p>${TAGLINES[mode]}</p>
           </div>
           <p class="live" id="live" data-state="static">
             <span class="mark" aria-hidden="true"></span><span id="live-status">As of ${renderTime(Date.now())}</span>
@@ -67,6 +67,7 @@ export function renderPage(
         </header>
         <main>
           ${unreadyReason !== null && html`<p class="alarm" role="status"><strong>This replica answers no reviews:</strong> ${unreadyReason}</p>`}
+          ${mode === 'audit' && AUDIT_MODE_BANNER}
           <noscript
             ><p class="note">
               Without JavaScript this page does not update.
@@ -88,8 +89,8 @@ export function renderPage(
               ${renderDecisionForm(query)}
             </div>
             <p class="aside">
-              The last ${MAX_DECISIONS} that this replica (<bdi>${replica}</bdi>) made about protected pods since it
-              started; other replicas have their own. What all of them decided is in their logs and metrics.
+              The last ${MAX_DECISIONS} that this replica (<bdi>${replica}</bdi>) made about etcd pods since it started;
+              other replicas have their own. What all of them decided is in their logs and metrics.
             </p>
             ${decisions}
           </section>
@@ -110,6 +111,16 @@ export function renderPage(
 function buildPageUrl(query: PageQuery): string {
   return formatQuery(query) === '' ? './' : formatQuery(query);
 }
+
+const TAGLINES = {
+  enforce: 'Keeps etcd pods from being deleted while they lead or are needed for the quorum.',
+  audit: 'Reports the deletion of etcd pods that lead or are needed for the quorum.',
+};
+
+const AUDIT_MODE_BANNER = html`<p class="note">
+  <strong>Audit mode: nothing is protected.</strong> etcd-guard allows every request. This page shows what it would
+  answer when enforcing.
+</p>`;
 
 const EXPLANATION = html`<details class="explanation">
   <summary>How to read this</summary>

@@ -3,7 +3,8 @@ import { Router, type Request } from 'express';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { toRecord } from '../../text/json.ts';
 import { escapeJsonControls } from '../../text/sanitize.ts';
-import type { ListedGuard } from '../../status/observation.ts';
+import { MODE_NAMES, withMode } from '../../status/mode.ts';
+import type { ListedGuard, StatusSource } from '../../status/observation.ts';
 import type { PageContext, RunningPage } from '../../serve/add-on.ts';
 import type { DecisionRecord } from '../../webhook/admission/events.ts';
 import { ExpiringCache } from '../../concurrency/expiring-cache.ts';
@@ -49,7 +50,7 @@ class StatusPage {
 
   constructor(context: PageContext) {
     this.#context = context;
-    this.#observations = new ObservationCache(context.source, context.log);
+    this.#observations = new ObservationCache(observeWithMode(context), context.log);
     const streams = new EventStreams((query) => this.#renderLiveUpdate(query));
     this.routes.use((_request, response, next) => {
       response.set(HEADERS);
@@ -83,9 +84,9 @@ class StatusPage {
   }
 
   async #renderDocument(query: PageQuery): Promise<string> {
-    const { version, replica, getUnreadyReason } = this.#context;
+    const { version, replica, mode, getUnreadyReason } = this.#context;
     await this.#refresh(query);
-    return renderPage({ version, replica, query, unreadyReason: getUnreadyReason() }, this.#renderParts(query));
+    return renderPage({ version, replica, mode, query, unreadyReason: getUnreadyReason() }, this.#renderParts(query));
   }
 
   async #handleApiRequest(parameters: URLSearchParams): Promise<{ status: number; body: object }> {
@@ -101,12 +102,13 @@ class StatusPage {
 
   /** Builds the response of `/api/status`. */
   async #buildStatus(query: PageQuery): Promise<object> {
-    const { version, replica } = this.#context;
+    const { version, replica, mode } = this.#context;
     await this.#refresh(query);
     const { guards, ...totals } = paginateGuards(this.#listGuards(), query);
     return {
       version,
       replica,
+      mode: MODE_NAMES[mode],
       time: new Date().toISOString(),
       ...totals,
       perPage: GUARDS_PER_PAGE,
@@ -139,17 +141,30 @@ class StatusPage {
   #renderParts(query: PageQuery): LiveParts {
     const page = paginateGuards(this.#listGuards(), query);
     const { entries } = this.#decisions;
+    const { mode } = this.#context;
     return {
       summary: renderGuardSummary(page),
       guards: renderGuardList(page, query, (guard) => this.#observations.get(guard)),
-      nodes: renderNodeTable(this.#getNodes(page.guards)),
-      decisions: renderDecisionTable(filterDecisions(entries, query), entries.length),
+      nodes: renderNodeTable(this.#getNodes(page.guards), mode),
+      decisions: renderDecisionTable(filterDecisions(entries, query), entries.length, mode),
     };
   }
 
   #listGuards(): readonly ListedGuard[] {
     return this.#sortedGuards.get('all', () => sortGuards(this.#context.source.listGuards()));
   }
+}
+
+/** Returns a source that marks each observed status with this replica's mode. */
+function observeWithMode({ source, mode }: PageContext): StatusSource {
+  return {
+    observationsPerSecond: source.observationsPerSecond,
+    listGuards: () => source.listGuards(),
+    async observe(guard) {
+      const observation = await source.observe(guard);
+      return observation && { ...observation, status: withMode(observation.status, mode) };
+    },
+  };
 }
 
 /** Returns the query parameters. Express's query parser is off, and `parseQuery` limits the length of each value. */

@@ -6,7 +6,10 @@ const PROTECT_BY_HAND_STEP = `Protect the cluster ${BY_HAND}.`;
 
 /** Explains every reason in auto-protect's Events and in the metric `etcdguard_unguarded_pods`. */
 export const AUTO_PROTECT_REASONS: Explanations = {
-  AutoProtected: ['protected', 'The EtcdGuard that auto-protect created for this etcd cluster is enforcing.'],
+  AutoProtected: [
+    'protected',
+    'The EtcdGuard that auto-protect created for this etcd cluster is enforcing, unless etcd-guard is in audit mode.',
+  ],
   NotReplaced: [
     'protected',
     "Your own EtcdGuard selects the pods, but can't take over yet. It has not seen a quorum, does not select all of the pods, or omits `deletionProtection` and so would end deletion protection. The EtcdGuard that auto-protect created stays.",

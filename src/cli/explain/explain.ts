@@ -31,7 +31,7 @@ export function explain({ reason }: ConfigOf<'explain'>, { out, err, terminal }:
 function formatOverview(width: number): string {
   const columns = [{ title: 'REASON' }, { title: 'RESULT', wraps: true }];
   const rows = EXPLANATIONS.map(({ reason, outcome }) => [reason, outcome]);
-  return `${formatTable(columns, rows, width)}\netcd-guard explain REASON has the details, and what to do.\n`;
+  return `${formatTable(columns, rows, width)}\nIn audit mode, denials are only reported, and nothing is protected.\netcd-guard explain REASON has the details, and what to do.\n`;
 }
 
 function formatExplanation(

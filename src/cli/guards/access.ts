@@ -2,7 +2,7 @@ import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { GuardSource } from '../../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { KubernetesConnection } from '../../kubernetes/api/client.ts';
-import type { ObjectReport } from '../status/report.ts';
+import type { ObjectReport, SkippedCluster } from '../status/report.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 
 /** The API server operations that commands use. */
@@ -23,6 +23,8 @@ export interface GuardAccess {
   find(namespace: string | null, name?: string | null, labelSelector?: string): Promise<readonly GuardSnapshot[]>;
   /** Lists the custom resources of add-ons, such as ExclusiveLocks. Absent if the guards come from files. */
   listAddOnObjects?(namespace: string | null): Promise<readonly ObjectReport[]>;
+  /** Lists the etcd clusters that auto-protect has skipped. Absent if the guards come from files. */
+  listSkippedClusters?(namespace: string | null): Promise<readonly SkippedCluster[]>;
   /** Reads a pod in `namespace`. Returns null if it does not exist. */
   readPod(name: string): Promise<PodSnapshot | null>;
   /**

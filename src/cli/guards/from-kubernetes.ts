@@ -20,11 +20,13 @@ import { readProtection } from '../../kubernetes/guards/unprotected-pods.ts';
 import { buildGuardSnapshot } from '../../status/guard-snapshot.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { NodeCache } from '../../status/placement.ts';
+import { ExpiringCache } from '../../concurrency/expiring-cache.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
 import { describeError, CommandError } from '../command.ts';
 import { connectForCommand } from '../connect.ts';
 import type { CommandContext } from '../context.ts';
 import { loadHooks } from '../hooks.ts';
+import type { SkippedCluster } from '../status/report.ts';
 import { isGuarding, READ_TIMEOUT_MS } from './guards.ts';
 import type { GuardAccess } from './access.ts';
 
@@ -36,6 +38,8 @@ interface KubernetesGuardAccess extends GuardAccess {
 /** How long to wait for an Event to be written. Longer than the write's own timeout, so that a failure is reported. */
 const EVENT_TIMEOUT_MS = 6_000;
 const MAX_CONCURRENT_READS = 8;
+/** A list of Events is expensive for the API server, so `status --watch` must not repeat it every second. */
+const SKIPPED_CLUSTERS_CACHE_MS = 30_000;
 
 /**
  * Loads the Kubernetes configuration without connecting. Throws a CommandError with a hint if there
@@ -59,6 +63,7 @@ export async function openKubernetes(
   });
   const defaultNamespace = namespace ?? api.namespace ?? 'default';
   const nodeCache = new NodeCache(api);
+  const skippedClusters = new ExpiringCache<Promise<readonly SkippedCluster[]>>(SKIPPED_CLUSTERS_CACHE_MS);
   return {
     api,
     reader,
@@ -70,6 +75,11 @@ export async function openKubernetes(
       const listHooks = await loadHooks(addOns, 'listObjects');
       return (await Promise.all(listHooks.map((list) => list(api, searchNamespace, Date.now())))).flat();
     },
+    listSkippedClusters: (searchNamespace) =>
+      skippedClusters.get(searchNamespace ?? '', async () => {
+        const listHooks = await loadHooks(addOns, 'listSkippedClusters');
+        return (await Promise.all(listHooks.map((list) => list(api, searchNamespace)))).flat();
+      }),
     async readPod(name) {
       const object = await api.get(podsIn(defaultNamespace), name, READ_TIMEOUT_MS);
       return object === null ? null : parsePodSnapshot(object);

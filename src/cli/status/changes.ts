@@ -1,3 +1,4 @@
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { formatHealthyVoters } from '../../status/cluster-status.ts';
 import { formatDeleteVerdict } from './output.ts';
 import type { StatusReport, GuardReport, ObjectReport } from './report.ts';
@@ -20,11 +21,12 @@ export function describeChanges(before: StatusReport, after: StatusReport): read
   return [...changed, ...removed.map((title) => `${title}: gone`)];
 }
 
-function collectValues({ guards, addOnObjects }: StatusReport): ReadonlyMap<string, DisplayedValues> {
+function collectValues({ guards, addOnObjects, skipped = [] }: StatusReport): ReadonlyMap<string, DisplayedValues> {
   return new Map([
     ...guards.map((entry) => [entry.title, getGuardValues(entry)] as const),
     // Prefix the kind, because a guard may have the same name.
     ...addOnObjects.map((entry) => [`${entry.kind.noun} ${entry.title}`, getObjectValues(entry)] as const),
+    ...skipped.map((entry) => [`skipped etcd ${toObjectKey(entry)}`, new Map([['reason', entry.reason]])] as const),
   ]);
 }
 
@@ -45,7 +47,8 @@ function getGuardValues({ item: { status, pods }, leaderless }: GuardReport): Di
     ['leader', status.leader ?? (leaderless ? 'none' : '?')],
     ['healthy', formatHealthyVoters(status)],
     ['disruptions allowed', `${status.disruptionsAllowed ?? '?'}`],
-    ...pods.map((entry) => [`delete of ${entry.pod}`, formatDeleteVerdict(entry)] as const),
+    ...(status.mode ? [['mode', status.mode] as const] : []),
+    ...pods.map((entry) => [`delete of ${entry.pod}`, formatDeleteVerdict(entry, status)] as const),
   ]);
 }
 

@@ -1,31 +1,46 @@
 import type { ConfigOf } from '../options.ts';
-import { formatStatusColumns } from '../../status/cluster-status.ts';
+import { formatStatusColumns, type DisplayedStatus } from '../../status/cluster-status.ts';
+import { toObjectKey } from '../../kubernetes/guards/names.ts';
+import { MODE_NAMES } from '../../status/mode.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDecision } from '../check/dry-run.ts';
 import { formatDocument } from '../format-document.ts';
 import type { Terminal } from '../streams.ts';
 import { formatTable, wrapParagraph, type Column } from '../table.ts';
-import type { StatusReport, PodReport, GuardReport, ObjectReport } from './report.ts';
+import type { StatusReport, PodReport, GuardReport, ObjectReport, SkippedCluster } from './report.ts';
 
 const POD: Column = { title: 'POD', wraps: true };
 const DELETE_NOW: Column = { title: 'DELETE NOW' };
 const MEMBER_COLUMNS: readonly Column[] = [POD, { title: 'ROLE' }, { title: 'HEALTH' }, { title: 'LAG' }, DELETE_NOW];
 /** Used instead of MEMBER_COLUMNS if the members agree on no member list. MEMBER shows what each pod answered. */
 const ANSWER_COLUMNS: readonly Column[] = [POD, { title: 'MEMBER', wraps: true }, DELETE_NOW];
+const SKIPPED_COLUMNS: readonly Column[] = [
+  { title: 'NOT PROTECTED', wraps: true },
+  { title: 'KIND' },
+  { title: 'REASON' },
+];
 
-/** Formats each guard, followed by one table per kind of add-on object. */
-export function formatStatusTables({ guards, addOnObjects }: StatusReport, width?: number): string {
+/** Formats each guard, followed by one table per kind of add-on object, and the skipped clusters. */
+export function formatStatusTables({ guards, addOnObjects, skipped = [] }: StatusReport, width?: number): string {
   const objectTables = groupByKind(addOnObjects).map(([{ columns }, objects]) => {
     const rows = objects.map(({ title, cells }) => [title, ...Object.values(cells)]);
     return formatTable(columns, rows, width ?? Infinity);
   });
-  return [...guards.map((entry) => formatGuard(entry, width)), ...objectTables].join('\n');
+  const skippedTables = skipped.length === 0 ? [] : [formatSkippedClusters(skipped, width)];
+  return [...guards.map((entry) => formatGuard(entry, width)), ...objectTables, ...skippedTables].join('\n');
+}
+
+function formatSkippedClusters(clusters: readonly SkippedCluster[], width = Infinity): string {
+  const rows = clusters.map((cluster) => [toObjectKey(cluster), cluster.kind, cluster.reason]);
+  const notes = clusters.map((cluster) => formatNote(toObjectKey(cluster), cluster.message, width));
+  return `${formatTable(SKIPPED_COLUMNS, rows, width)}\n${notes.join('')}`;
 }
 
 /** Formats a guard's summary, pods and notes within the width. */
 function formatGuard(report: GuardReport, width = Infinity): string {
   const { title, item, leaderless } = report;
-  const statusColumns = formatStatusColumns(item.status, leaderless);
+  const { mode } = item.status;
+  const statusColumns = [...formatStatusColumns(item.status, leaderless), ...(mode ? [['Mode', mode] as const] : [])];
   const columns = [{ title: 'GUARD', wraps: true }, ...statusColumns.map(([name]) => buildColumn(name))];
   const parts = [
     formatTable(columns, [[title, ...statusColumns.map(([, value]) => value)]], width),
@@ -55,21 +70,23 @@ function formatPodTable({ item: { pods, status }, memberAnswers }: GuardReport, 
     const answerRows = pods.map((entry) => [
       entry.pod,
       toSingleLine(memberAnswers.get(entry.pod) ?? '?'),
-      formatDeleteVerdict(entry),
+      formatDeleteVerdict(entry, status),
     ]);
     return formatTable(ANSWER_COLUMNS, answerRows, width);
   }
   const rows = pods.map((entry) => {
     const member = (status.members ?? []).find(({ pod }) => pod === entry.pod);
     const lag = member?.lag ?? '?';
-    return [entry.pod, member?.role ?? '?', member?.health ?? '?', `${lag}`, formatDeleteVerdict(entry)];
+    return [entry.pod, member?.role ?? '?', member?.health ?? '?', `${lag}`, formatDeleteVerdict(entry, status)];
   });
   return formatTable(MEMBER_COLUMNS, rows, width);
 }
 
-/** Returns for example `deny (LeaderProtected)`, or `?` if the verdict is unknown. */
-export function formatDeleteVerdict({ decision, reason }: PodReport): string {
-  return decision === null ? '?' : formatDecision({ decision, reason });
+/** Returns for example `deny (LeaderProtected)`, which is `would deny` in audit mode, or `?` if it is unknown. */
+export function formatDeleteVerdict({ decision, reason }: PodReport, { mode }: DisplayedStatus): string {
+  if (decision === null) return '?';
+  const verdict = formatDecision({ decision, reason });
+  return decision === 'deny' && mode === MODE_NAMES.audit ? `would ${verdict}` : verdict;
 }
 
 /** Formats the report in the requested output format. `name` prints only names, like `kubectl get -o name`. */
@@ -79,12 +96,13 @@ export function formatStatus(
   terminal: Terminal | null = null,
 ): string {
   if (output === 'table') return formatStatusTables(report, terminal?.size().columns);
-  const { guards, addOnObjects } = report;
+  const { guards, addOnObjects, skipped = [] } = report;
   const document = {
     items: guards.map(({ item }) => item),
     ...Object.fromEntries(
       groupByKind(addOnObjects).map(([{ plural }, objects]) => [plural, objects.map(({ item }) => item)]),
     ),
+    ...(skipped.length > 0 && { skipped }),
   };
   if (output !== 'name') return formatDocument(document, output);
   return [...guards, ...addOnObjects]

@@ -1,11 +1,12 @@
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { ConfigOf } from '../options.ts';
-import { ApiError } from '../../kubernetes/api/api.ts';
+import { ApiError, orApiError } from '../../kubernetes/api/api.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
-import { hasNoAnswers, overrideIfUnprotected } from '../../status/dry-run.ts';
+import { hasNoAnswers, overrideIfUnprotected, type DryRunResult } from '../../status/dry-run.ts';
 import { describeNoAnswers, observe, type GuardSnapshot, type Observation } from '../../status/observation.ts';
 import { describeDeletionProtection } from '../../status/deletion-protection.ts';
+import { getRecordedMode, MODE_NAMES, toAuditCondition } from '../../status/mode.ts';
 import { describeProblems } from '../../status/problems.ts';
 import { describeWeaknesses } from '../../status/weaknesses.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
@@ -14,6 +15,7 @@ import { dryRunViaApiServer } from '../check/dry-run.ts';
 import { describeError } from '../command.ts';
 import { isGuarding } from '../guards/guards.ts';
 import type { CommandApi, GuardAccess } from '../guards/access.ts';
+import { AUDIT_MODE_NOTE, withRecordedMode } from './mode.ts';
 import {
   describePodsWithoutVerdict,
   hasVerdict,
@@ -39,8 +41,9 @@ const MAX_CONCURRENCY = 8;
 export type StatusQuery = Pick<ConfigOf<'status'>, 'name' | 'selector' | 'namespace' | 'via'>;
 
 /**
- * Reads the status of the guards. Without a name or selector, also lists the add-ons' objects. `timeoutMs` is the
- * webhook timeout from which each member's timeout is derived. It defaults to the API server's default for webhooks.
+ * Reads the status of the guards. Without a name or selector, also lists the add-ons' objects and the skipped
+ * clusters. `timeoutMs` is the webhook timeout from which each member's timeout is derived. It defaults to the API
+ * server's default for webhooks.
  */
 export async function readStatusReport(
   guardAccess: GuardAccess,
@@ -48,13 +51,25 @@ export async function readStatusReport(
   timeoutMs?: number,
 ): Promise<StatusReport> {
   const context = { guardAccess, via, semaphore: new Semaphore(MAX_CONCURRENCY), timeoutMs };
-  const [reports, addOnObjects = []] = await Promise.all([
+  const showsAll = name === null && selector === undefined;
+  const [reports, addOnObjects = [], skipped] = await Promise.all([
     guardAccess
       .find(namespace, name, selector)
       .then((snapshots) => Promise.all(snapshots.map((snapshot) => readGuardReport(snapshot, context)))),
-    name === null && selector === undefined ? guardAccess.listAddOnObjects?.(namespace) : [],
+    showsAll ? guardAccess.listAddOnObjects?.(namespace) : [],
+    showsAll ? readSkippedClusters(guardAccess, namespace) : {},
   ]);
-  return { guards: reports, addOnObjects };
+  return { guards: reports, addOnObjects, ...skipped };
+}
+
+/** A failure only causes a note, because the permission to list Events is optional. */
+async function readSkippedClusters(
+  guardAccess: GuardAccess,
+  namespace: string | null,
+): Promise<Pick<StatusReport, 'skipped' | 'skippedFailure'>> {
+  if (guardAccess.listSkippedClusters === undefined) return {};
+  const skipped = await orApiError(guardAccess.listSkippedClusters(namespace));
+  return skipped instanceof ApiError ? { skippedFailure: describeError(skipped) } : { skipped };
 }
 
 interface ReadContext extends Pick<StatusQuery, 'via'> {
@@ -70,12 +85,14 @@ async function readGuardReport(snapshot: GuardSnapshot, context: ReadContext): P
       ? await readViaWebhook(snapshot, guardAccess.api, semaphore)
       : await semaphore.run(() => readFromEtcd(snapshot, context));
   const deletionNote = 'This EtcdGuard is being deleted, and protects nothing.';
+  const isAuditMode = report.item.status.mode === MODE_NAMES.audit;
   const notes = [
+    ...(isAuditMode ? [AUDIT_MODE_NOTE] : []),
     ...(isGuarding(snapshot) ? [] : [deletionNote]),
     ...describeStaleStatus(snapshot.object, Date.now()),
     ...report.notes,
     ...describeProblems(report.item.status),
-    ...listSpecNotes(snapshot),
+    ...listSpecNotes(isAuditMode ? toAuditCondition(snapshot.accepted) : snapshot.accepted),
     ...describeDeletionProtection(report.item.status),
   ];
   return { ...report, notes };
@@ -90,7 +107,7 @@ async function readFromEtcd(
 ): Promise<GuardReport> {
   const observation = await observe(snapshot, { source: guardAccess.source, timeoutMs });
   if (via !== 'auto' || !isUnreachable(observation) || !hasRecordedStatus(snapshot))
-    return buildGuardReport(observation);
+    return buildGuardReport(withRecordedMode(observation));
   // The members may be healthy and just unreachable from this machine, so hide the verdicts that depend on their
   // answers. If there is a protection gap, keep all verdicts.
   const pods = observation.pods.map((pod) =>
@@ -112,13 +129,17 @@ function isUnreachable({ view, answers }: Observation): boolean {
 }
 
 async function readViaWebhook(snapshot: GuardSnapshot, api: CommandApi, semaphore: Semaphore): Promise<GuardReport> {
-  const pods = await Promise.all(
+  const results = await Promise.all(
     snapshot.pods.map((pod) => semaphore.run(() => checkPodViaWebhook(pod, snapshot, api))),
   );
+  const pods = results.map(toPodReport);
   const why = 'etcd was not queried (--via=webhook)';
   // If the namespace is unprotected, one note already covers all pods.
   const hint = snapshot.protectionGap === null ? describePodsWithoutVerdict(pods) : [];
-  return buildRecordedReport(snapshot, why, pods, hint);
+  const report = buildRecordedReport(snapshot, why, pods, hint);
+  if (!results.some(({ isAuditMode }) => isAuditMode)) return report;
+  // The webhook's answer is more recent than the stored status.
+  return { ...report, item: { ...report.item, status: { ...report.item.status, mode: MODE_NAMES.audit } } };
 }
 
 /** Builds a report from the status stored in the EtcdGuard. `why` says why there is no live status. */
@@ -129,7 +150,9 @@ function buildRecordedReport(
   hint: readonly string[],
 ): GuardReport {
   const { object } = snapshot;
-  const status = parseGuardStatus(object);
+  const stored = parseGuardStatus(object);
+  const mode = getRecordedMode(stored);
+  const status = mode === null ? stored : { ...stored, mode: MODE_NAMES[mode] };
   const reachable = status.conditions?.find(({ type }) => type === 'Reachable');
   const voterNotes = reachable?.status === 'True' ? [] : describeLastKnownVoters(object, Date.now());
   const notes = hasRecordedStatus(snapshot)
@@ -159,13 +182,13 @@ async function checkPodViaWebhook(
   pod: PodSnapshot,
   { cluster: { guard }, protectionGap }: GuardSnapshot,
   api: CommandApi,
-): Promise<PodReport> {
+): Promise<PodReport & Pick<DryRunResult, 'isAuditMode'>> {
   const { name } = pod;
   const undecided = { pod: name, decision: null, reason: null };
   try {
     const result = await dryRunViaApiServer(api, { pod, operation: 'delete' }, guard);
     if (result === null) return { ...undecided, message: `${name} was just deleted.` };
-    return toPodReport({ pod: name, ...overrideIfUnprotected(result, name, protectionGap) });
+    return { pod: name, ...overrideIfUnprotected(result, name, protectionGap) };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     return { ...undecided, message: describeError(error) };

@@ -67,10 +67,24 @@ export interface ObjectReport {
   readonly item: ReturnType<typeof buildDocument> & { readonly status: unknown };
 }
 
+/** An etcd cluster that auto-protect has found, but has given no EtcdGuard. An entry of `skipped` in `-o json`. */
+export interface SkippedCluster {
+  readonly namespace: string;
+  /** The name and kind of its StatefulSet or Service, or else of one of its pods. */
+  readonly name: string;
+  readonly kind: string;
+  readonly reason: string;
+  /** The cause and the next step, on one line. */
+  readonly message: string;
+}
+
 export interface StatusReport {
   readonly guards: readonly GuardReport[];
   /** The objects of add-ons, such as ExclusiveLocks. */
   readonly addOnObjects: readonly ObjectReport[];
+  readonly skipped?: readonly SkippedCluster[];
+  /** Why `skipped` could not be read. */
+  readonly skippedFailure?: string;
 }
 
 export function buildGuardReport(observation: Observation): GuardReport {
@@ -148,7 +162,7 @@ const REASONS_SHOWN_AS_NOTES: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns the notes about the guard's spec. */
-export function listSpecNotes({ accepted }: Pick<Observation, 'accepted'>): readonly string[] {
+export function listSpecNotes(accepted: Observation['accepted']): readonly string[] {
   return REASONS_SHOWN_AS_NOTES.has(accepted.reason) ? [toSentence(accepted.message)] : [];
 }
 

@@ -11,18 +11,20 @@ import { NAMESPACES } from '../../kubernetes/api/resources.ts';
 const EXIT_INCONCLUSIVE = 3;
 const EXIT_NO_SUCH_GUARD = 4;
 
+const SKIPPED_NOT_SHOWN = 'etcd clusters that auto-protect has skipped are not shown';
+
 /** `etcd-guard status` */
 export const status = defineCommand(openGuards, async (config: ConfigOf<'status'>, guards, streams) => {
   const query = { ...config, namespace: config.allNamespaces ? null : guards.namespace };
   const poll = (timeoutMs?: number): Promise<StatusReport> => readStatusReport(guards, query, timeoutMs);
   const initialReport = await poll();
+  const { skippedFailure } = initialReport;
+  if (skippedFailure !== undefined) streams.err(`etcd-guard: ${SKIPPED_NOT_SHOWN}: ${skippedFailure}\n`);
   if (initialReport.guards.length === 0) {
     streams.err(`etcd-guard: ${await describeNoGuards(query, guards)}\n`);
     if (config.name !== null) return EXIT_NO_SUCH_GUARD;
-    const isText = config.output === 'table' || config.output === 'name';
-    if (isText && initialReport.addOnObjects.length === 0) return 0;
   }
-  if (config.watch) {
+  if (config.watch && isWorthWatching(initialReport, config.output)) {
     // The watch polls again anyway, so a request should fail instead of waiting out a long Retry-After.
     guards.api?.failFast();
     await watch({ poll, first: initialReport }, config.output, streams);
@@ -31,6 +33,11 @@ export const status = defineCommand(openGuards, async (config: ConfigOf<'status'
   streams.out(formatStatus(initialReport, config.output, streams.terminal));
   return initialReport.guards.every(({ isConclusive }) => isConclusive) ? 0 : EXIT_INCONCLUSIVE;
 });
+
+/** A table is watched only if it has an object. JSON and YAML are for programs, which may wait for the first one. */
+function isWorthWatching({ guards, addOnObjects }: StatusReport, output: ConfigOf<'status'>['output']): boolean {
+  return guards.length > 0 || addOnObjects.length > 0 || output === 'json' || output === 'yaml';
+}
 
 async function describeNoGuards({ name, selector, namespace }: StatusQuery, guards: GuardAccess): Promise<string> {
   if (await isNamespaceMissing(namespace, guards)) return `there is no namespace ${namespace} (-A for all)`;

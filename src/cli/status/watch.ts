@@ -164,10 +164,9 @@ function formatUpdate(
  */
 const TIMESTAMP_FIELDS: ReadonlySet<string> = new Set(['lastTransitionTime', 'lastCheckTime']);
 
-function serializeWithoutTimes({ guards, addOnObjects }: StatusReport): string {
-  return JSON.stringify(
-    [...guards, ...addOnObjects].map(({ item }) => item),
-    (key, value: unknown) => (TIMESTAMP_FIELDS.has(key) ? undefined : value),
+function serializeWithoutTimes({ guards, addOnObjects, skipped }: StatusReport): string {
+  return JSON.stringify([[...guards, ...addOnObjects].map(({ item }) => item), skipped ?? []], (key, value: unknown) =>
+    TIMESTAMP_FIELDS.has(key) ? undefined : value,
   );
 }
 

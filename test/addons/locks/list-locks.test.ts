@@ -48,6 +48,12 @@ default/void        ?         nobody                           ?                
     expect(await listObjects(new FakeKubernetes(...OTHERS), null, NOW)).toHaveLength(5);
   });
 
+  test('are not in force in audit mode', async () => {
+    const api = new FakeKubernetes({ ...lockObject(), status: lockWithCondition('AuditMode') });
+    const [lock] = await listObjects(api, 'default', NOW);
+    expect(lock?.cells['in force']).toBe('no (AuditMode)');
+  });
+
   test('appear beside the items in JSON, and are left out when there are none', async () => {
     const locks = await listObjects(new FakeKubernetes(HELD), 'default', NOW);
     expect(JSON.parse(formatStatus({ guards: [], addOnObjects: locks }, 'json'))).toMatchObject({

@@ -9,13 +9,16 @@ import { lockObject } from './cluster/lock-objects.ts';
 import { change, lock } from './world.ts';
 
 function lockStatus(spec: Readonly<Record<string, unknown>>, why: string): unknown {
-  return buildLockStatus({
-    parsedLock: parseLock(lockObject(spec)),
-    enforcementGap: buildFalseCondition('ResourceNotAsked', why),
-    unknownResources: [],
-    matched: 0,
-    uncountedResources: [],
-  });
+  return buildLockStatus(
+    {
+      parsedLock: parseLock(lockObject(spec)),
+      enforcementGap: buildFalseCondition('ResourceNotAsked', why),
+      unknownResources: [],
+      matched: 0,
+      uncountedResources: [],
+    },
+    'enforce',
+  );
 }
 
 describe('user input is sanitised in', () => {

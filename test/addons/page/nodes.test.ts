@@ -21,13 +21,13 @@ describe('nodes on the status page', () => {
       { guard: 'default/etcd', pod: 'etcd-0', reason: 'Spared' },
       { guard: 'default/other', pod: 'other-0', reason: 'QuorumAtRisk' },
     ]);
-    expect(renderNodeTable(nodes).toString()).toContain('<code>QuorumAtRisk</code>');
+    expect(renderNodeTable(nodes, 'enforce').toString()).toContain('<code>QuorumAtRisk</code>');
   });
 
   test('have one verdict each, and name what holds up the drain', () => {
     const drain = { decision: 'deny', reason: 'QuorumAtRisk', message: 'It is needed.' } as const;
     const needed = buildObservation({ name: 'other', prefix: 'other-', voters: 1, nodes: true, drain });
-    const table = renderNodeTable(groupByNode([buildObservation({ nodes: true }), needed])).toString();
+    const table = renderNodeTable(groupByNode([buildObservation({ nodes: true }), needed]), 'enforce').toString();
     expect(table.match(/node-\d|\b(Yes|No)\b|default\/other|It is needed/g)?.join(', ')).toBe(
       'node-0, No, default/other, It is needed, node-1, Yes, node-2, Yes',
     );
@@ -47,6 +47,6 @@ describe('nodes on the status page', () => {
 
   test('are left out when no node is known', () => {
     expect(groupByNode([buildObservation()])).toEqual([]);
-    expect(renderNodeTable([]).toString()).not.toContain('Nodes');
+    expect(renderNodeTable([], 'enforce').toString()).not.toContain('Nodes');
   });
 });

@@ -11,6 +11,7 @@ import { listen, send, type Answer } from '../../webhook/server/client.ts';
 import { buildObservation, decisionRecord } from './observations.ts';
 import type { RunningPage } from '../../../src/serve/add-on.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
+import type { Mode } from '../../../src/webhook/admission/mode.ts';
 
 let guards: Map<string, Observation>;
 let looked: string[];
@@ -22,7 +23,10 @@ function put(look: Observation): void {
   guards.set(toObjectKey(look.guard), look);
 }
 
-beforeEach(async () => {
+beforeEach(() => start('enforce'));
+afterEach(stop);
+
+async function start(mode: Mode): Promise<void> {
   guards = new Map();
   looked = [];
   page = servePage({
@@ -42,6 +46,7 @@ beforeEach(async () => {
     },
     version: '1.2.3',
     replica: 'etcd-guard-x',
+    mode,
     getUnreadyReason: () => null,
   });
   server = createObservabilityServer({
@@ -51,13 +56,13 @@ beforeEach(async () => {
     page: page.routes,
   });
   port = await listen(server);
-});
+}
 
-afterEach(() => {
+function stop(): void {
   page.stop();
   server.close();
   server.closeAllConnections();
-});
+}
 
 function ask(path: string, method = 'GET'): Promise<Answer> {
   return send({ port, path, method, headers: {} }, 'http');
@@ -174,6 +179,7 @@ describe('/api/status', () => {
       version: '1.2.3',
       nodes: [],
       replica: 'etcd-guard-x',
+      mode: 'Enforce',
       time: expect.any(String),
       counts: { trouble: 0, unknown: 0, fine: 1 },
       matching: 1,
@@ -343,5 +349,31 @@ describe('/events', () => {
     followers[0]?.close();
     await until('there is room', async () => (await ask('/events', 'HEAD')).status === 200);
     for (const follower of followers) follower.close();
+  });
+});
+
+describe('in audit mode', () => {
+  beforeEach(async () => {
+    stop();
+    await start('audit');
+    put(buildObservation({ nodes: true, drain: { decision: 'deny', reason: 'QuorumAtRisk' } }));
+    page.onDecided(decisionRecord('etcd-0'));
+    page.onDecided({ ...decisionRecord('etcd-1'), decision: 'error' });
+  });
+
+  test('the page says that nothing is protected, and shows no verdict as a denial', async () => {
+    const { body } = await ask('/');
+    expect(body).toContain('Audit mode: nothing is protected.');
+    // The leader, three nodes and two decisions.
+    expect(String(body).match(/>Would deny </g)).toHaveLength(6);
+    expect(body).not.toMatch(/>No <code>|>Failed <code>|Keeps etcd pods|moves leadership/);
+  });
+
+  test('the JSON has the mode, and the verdicts of enforcing', async () => {
+    expect((await ask('/api/status')).body).toMatchObject({
+      mode: 'Audit',
+      items: [{ status: { mode: 'Audit' }, pods: [{ decision: 'deny' }, {}, {}] }],
+      decisions: [{ decision: 'error' }, { decision: 'deny' }],
+    });
   });
 });

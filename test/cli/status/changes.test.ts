@@ -46,6 +46,19 @@ describe('changes', () => {
     ]);
   });
 
+  test('include a switch of modes, and an etcd that auto-protect has skipped', () => {
+    const report = guardReport('etcd-0');
+    const inMode = (mode: 'Enforce' | 'Audit') =>
+      statusReport([{ ...report, item: { ...report.item, status: { ...report.item.status, mode } } }]);
+    const skipped = [{ namespace: 'shop', name: 'db', kind: 'StatefulSet', reason: 'NeedsSecrets', message: '' }];
+    expect(describeChanges(inMode('Enforce'), { ...inMode('Audit'), skipped })).toEqual([
+      'default/etcd: mode Audit (was Enforce)',
+      'default/etcd: delete of etcd-0 would deny (LeaderProtected) (was deny (LeaderProtected))',
+      'skipped etcd shop/db: new',
+      'skipped etcd shop/db: reason NeedsSecrets',
+    ]);
+  });
+
   test('include EtcdGuards and pods that appear or disappear', () => {
     expect(describeChanges(statusReport([guardReport('etcd-1')]), statusReport([]))).toEqual(['default/etcd: gone']);
     expect(describeChanges(statusReport([]), statusReport([guardReport('etcd-1')]))[0]).toBe('default/etcd: new');

@@ -2,7 +2,7 @@ import { toApiError } from '../../../kubernetes/api/api.ts';
 import { WorkQueue } from '../../../concurrency/work-queue.ts';
 import { WarningThrottle } from '../../../telemetry/warnings.ts';
 import { Backoff } from './backoff.ts';
-import { buildFindingEvent, type Finding } from './findings.ts';
+import { buildFindingEvent, isUnprotected, type Finding } from './findings.ts';
 import { LabelBackoff } from './label-backoff.ts';
 import { QuorumPolicy } from './quorum-policy.ts';
 import { reconcile, type ReconcileContext } from './reconcile.ts';
@@ -17,6 +17,11 @@ const TIMING = { debounceMs: 500, minIntervalMs: 2_000, concurrency: 4 };
  */
 const FIRST_RETRY_MS = 5_000;
 const RESYNC_MS = 600_000;
+/**
+ * The Event of an unprotected etcd is repeated at the first reconcile after this time, because `etcd-guard status`
+ * reads it, and Events expire after an hour.
+ */
+const REPUBLISH_MS = 900_000;
 /** A finding with one of these reasons changes only when a watched object does, so it needs no retry. */
 const NO_RETRY_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'AutoProtected',
@@ -38,6 +43,8 @@ export class AutoProtectController {
   readonly #triggers: { stop(): void };
   /** The findings of the last reconcile, by namespace. */
   readonly #findings = new Map<string, readonly Finding[]>();
+  /** When the last Event of each etcd was recorded, by uid, as a `performance.now()` value. */
+  readonly #recordedAt = new Map<string, number>();
   /** The delay of the next retry, by namespace. */
   readonly #retryMs = new Map<string, number>();
 
@@ -101,15 +108,16 @@ export class AutoProtectController {
     return NO_RETRY_REASONS.has(reason) && error === undefined && !hasNoLeader ? RESYNC_MS : retryMs;
   }
 
-  /** Stores the findings of a namespace, and records an Event for each etcd whose reason has changed. */
+  /** Stores the findings of a namespace, and records an Event for each etcd whose Event is new or due again. */
   #recordFindings(namespace: string, findings: readonly Finding[]): void {
     const previousFindings = new Map(this.#findings.get(namespace)?.map((old) => [old.involvedObject.uid, old]));
     for (const finding of findings) {
       const { involvedObject } = finding;
-      const previous = previousFindings.get(involvedObject.uid);
       const newEvent = buildFindingEvent(finding);
-      const isRepeat = previous !== undefined && buildFindingEvent(previous)?.reason === finding.reason;
-      if (newEvent !== null && !isRepeat) this.#context.recordEvent(newEvent);
+      if (newEvent !== null && this.#isEventDue(finding, previousFindings.get(involvedObject.uid))) {
+        this.#context.recordEvent(newEvent);
+        this.#recordedAt.set(involvedObject.uid ?? '', performance.now());
+      }
       previousFindings.delete(involvedObject.uid);
     }
     for (const uid of previousFindings.keys()) this.#forgetEtcd(uid ?? '');
@@ -117,7 +125,14 @@ export class AutoProtectController {
     else this.#findings.set(namespace, findings);
   }
 
+  #isEventDue({ reason, involvedObject }: Finding, previous: Finding | undefined): boolean {
+    if (previous === undefined || buildFindingEvent(previous)?.reason !== reason) return true;
+    const recordedAt = this.#recordedAt.get(involvedObject.uid ?? '') ?? -Infinity;
+    return isUnprotected(reason) && performance.now() - recordedAt >= REPUBLISH_MS;
+  }
+
   #forgetEtcd(uid: string): void {
+    this.#recordedAt.delete(uid);
     this.#context.backoff.forget(uid);
     this.#context.quorumPolicy.forget(uid);
   }

@@ -81,8 +81,8 @@ export interface Finding extends ReconcileResult {
   readonly podCount: number;
 }
 
-export function isUnprotected(reason: ReconcileResult['reason']): reason is keyof typeof UNPROTECTED_MESSAGES {
-  return reason in UNPROTECTED_MESSAGES;
+export function isUnprotected(reason: string): reason is keyof typeof UNPROTECTED_MESSAGES {
+  return Object.hasOwn(UNPROTECTED_MESSAGES, reason);
 }
 
 /** Builds the Event for a finding. Returns null if the finding gets none. */
@@ -105,6 +105,15 @@ export function buildFindingEvent({ involvedObject, reason, why = '', error }: F
   const explanation = isUnprotected(reason) ? UNPROTECTED_MESSAGES[reason]?.(involvedObject, why) : undefined;
   if (explanation === undefined) return null;
   return { ...event, type: 'Warning', message: `This etcd is not protected: ${explanation}` };
+}
+
+/** The reasons of the Events whose messages say that an etcd is protected. */
+const PROTECTING_REASONS: ReadonlySet<string> = new Set(['AutoProtected', 'NotReplaced']);
+
+/** Rewords an Event that claims protection, for audit mode. */
+export function toAuditEvent(event: NewEvent): NewEvent {
+  if (!PROTECTING_REASONS.has(event.reason)) return event;
+  return { ...event, message: `Not enforced in audit mode. When enforcing: ${event.message}` };
 }
 
 /** Builds the Event for a guard whose `policy.quorum` was changed from `Enforce` to `Warn`. */

@@ -153,7 +153,7 @@ class Reconciliation {
       await this.#deleteGuard(etcd, autoGuard, EXCLUSIONS[exclusion]);
       this.#writer.reportEndOfProtection(autoGuard.object, EXCLUSIONS[exclusion]);
     } else if (takeover.kind === 'complete') {
-      await this.#deleteGuard(etcd, autoGuard, `EtcdGuard ${takeover.guardNames} protects this etcd now`);
+      await this.#deleteGuard(etcd, autoGuard, `EtcdGuard ${takeover.guardNames} has taken over`);
     } else {
       return this.#updateGuard(etcd, autoGuard, takeover);
     }

@@ -2,7 +2,7 @@ import { AUTO_MADE_LABELS } from '../../../kubernetes/guards/auto-made.ts';
 import type { AddOnContext, RunningAddOn } from '../../../serve/add-on.ts';
 import { createConnectionTest } from '../connection-check.ts';
 import { AutoProtectController } from './controller.ts';
-import { isUnprotected, type Finding } from './findings.ts';
+import { isUnprotected, toAuditEvent, type Finding } from './findings.ts';
 import { metricDescriptions } from './metrics.ts';
 
 /**
@@ -48,6 +48,7 @@ export function serveKubernetes(context: AddOnContext): RunningAddOn {
         ...autoProtect,
         readsAllSecrets,
         testConnection,
+        recordEvent: (event) => context.recordEvent(config.mode === 'audit' ? toAuditEvent(event) : event),
       });
     },
     onStoppedLeading() {

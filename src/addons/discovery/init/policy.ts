@@ -42,7 +42,7 @@ export async function proposePolicy(cluster: DiscoveredCluster, voters: number, 
  */
 export function keepDeletionProtection(existing: EtcdGuard | undefined) {
   if (existing?.spec.policy.deletionProtection !== true) return { spec: {}, notes: [] };
-  const note = `EtcdGuard ${existing.name} protects its PVCs from deletion, and will continue to (deletionProtection: true)`;
+  const note = `EtcdGuard ${existing.name} has deletion protection for its PVCs, and keeps that setting (deletionProtection: true)`;
   return { spec: { deletionProtection: true }, notes: [note] };
 }
 

@@ -46,7 +46,7 @@ export async function proposeProtection(
     const weaknesses = await describePlacement(cluster, cluster.members.length, nodeCache);
     return {
       objects: [],
-      notes: [`EtcdGuard ${existingGuard} protects it already`, ...weaknesses],
+      notes: [`EtcdGuard ${existingGuard} already selects its pods`, ...weaknesses],
     };
   }
   if (namespace.guards.some(({ name }) => name === cluster.name) && existingGuard === undefined) {

@@ -22,7 +22,7 @@ import { isCoveredByWebhook, buildLockStatus, findEnforcementGap, type LockFindi
 import { NAMESPACES } from '../../../kubernetes/api/resources.ts';
 
 /** The dependencies of the status reconciler. */
-interface LockStatusContext extends Pick<AddOnContext, 'mayWrite' | 'log'> {
+interface LockStatusContext extends Pick<AddOnContext, 'mode' | 'mayWrite' | 'log'> {
   readonly api: KubernetesApi;
   readonly discovery: ResourceDiscovery;
   /** The ValidatingWebhookConfiguration of the webhook that enforces locks. */
@@ -125,7 +125,7 @@ export class LockStatusReconciler {
    */
   async #reconcile(key: string): Promise<number> {
     const { namespace, name } = parseObjectKey(key);
-    const { api, mayWrite } = this.#context;
+    const { api, mode, mayWrite } = this.#context;
     try {
       const object = await api.get(getLockResource(namespace), name, API_TIMEOUT_MS);
       if (object === null) return REFRESH_MS;
@@ -133,7 +133,7 @@ export class LockStatusReconciler {
       const findings = await this.#gatherFindings(parsedLock);
       const sinceWrittenMs = performance.now() - (this.#lastWriteTimes.get(key) ?? -Infinity);
       const maxAgeMs = getStatusMaxAgeMs(this.#locks.count, sinceWrittenMs);
-      const next = buildStatusUpdate(object, parsedLock, buildLockStatus(findings), maxAgeMs);
+      const next = buildStatusUpdate(object, parsedLock, buildLockStatus(findings, mode), maxAgeMs);
       if (next !== null && mayWrite()) {
         await api.replace(getLockResource(namespace), next, {
           subresource: 'status',

@@ -1,5 +1,7 @@
 import { describeInstallStep } from '../../../webhook/admission/components.ts';
+import type { Mode } from '../../../webhook/admission/mode.ts';
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../../../kubernetes/api/metav1.ts';
+import { AUDIT_MODE_REASON } from '../../../status/mode.ts';
 import { toSingleLine, truncateLine } from '../../../text/sanitize.ts';
 import { matchesRules, describeExcludedNamespace, type WebhookScope } from '../../../kubernetes/guards/protection.ts';
 import { matchesLabels, findUnmetRequirements } from '../../../kubernetes/guards/label-selector.ts';
@@ -25,11 +27,13 @@ const MAX_MESSAGE_LENGTH = 1_024;
  * Builds a lock's status. `denials` and `lastDenied` are copied from the stored status, because
  * each replica writes its own denials there.
  */
-export function buildLockStatus(findings: LockFindings): LockStatus {
+export function buildLockStatus(findings: LockFindings, mode: Mode): LockStatus {
   const { parsedLock, matched } = findings;
-  const [Accepted, InForce] = [buildAcceptedCondition(findings), buildInForceCondition(findings)];
-  const states = { Accepted, InForce, Counted: buildCountedCondition(findings, InForce) };
-  const firstFailing = [Accepted, InForce].find(({ status }) => status !== 'True');
+  const [Accepted, InForce] = [buildAcceptedCondition(findings), buildInForceCondition(findings, mode)];
+  const states = { Accepted, InForce, Counted: buildCountedCondition(findings, InForce, mode) };
+  const firstFailing = [Accepted, InForce].find(
+    ({ status, reason }) => status !== 'True' || reason === AUDIT_MODE_REASON,
+  );
   const { denials, lastDenied, conditions: previousConditions = [] } = parsedLock.status;
   return {
     observedGeneration: parsedLock.generation,
@@ -71,10 +75,10 @@ function buildAcceptedCondition(findings: LockFindings): ConditionState {
   return buildFalseCondition('UnknownResource', message);
 }
 
-function buildInForceCondition({
-  parsedLock: { enforceable, terminating },
-  enforcementGap,
-}: LockFindings): ConditionState {
+function buildInForceCondition(
+  { parsedLock: { enforceable, terminating }, enforcementGap }: LockFindings,
+  mode: Mode,
+): ConditionState {
   if (enforceable === null)
     return buildFalseCondition('InvalidSpec', 'the spec does not show which objects the lock covers');
   if (terminating) return buildFalseCondition('Terminating', 'the lock is being deleted');
@@ -84,8 +88,9 @@ function buildInForceCondition({
     return buildFalseCondition('Expired', `it ended at ${end}: delete it, or extend spec.until`);
   }
   if (enforcementGap !== null) return enforcementGap;
-  return enforcement === 'Warn'
-    ? buildTrueCondition('Warns', 'changes by others are allowed with a warning')
+  if (enforcement === 'Warn') return buildTrueCondition('Warns', 'changes by others are allowed with a warning');
+  return mode === 'audit'
+    ? buildTrueCondition(AUDIT_MODE_REASON, 'etcd-guard is in audit mode: changes by others are allowed, and reported')
     : buildTrueCondition('Enforced', 'changes by others are denied');
 }
 
@@ -93,10 +98,15 @@ function buildInForceCondition({
  * Builds the condition Counted, which says whether `status.matched` includes all objects that the lock covers. The
  * second argument is the lock's InForce condition.
  */
-function buildCountedCondition({ uncountedResources }: MatchCount, { status, reason }: ConditionState): ConditionState {
+function buildCountedCondition(
+  { uncountedResources }: MatchCount,
+  { status, reason }: ConditionState,
+  mode: Mode,
+): ConditionState {
   if (uncountedResources.length === 0)
     return buildTrueCondition('Counted', 'matched counts everything that the lock covers');
-  const lockedNote = status === 'True' || reason === PARTLY_ENFORCED_REASON ? '; these are locked, too' : '';
+  const isLocked = mode === 'enforce' && (status === 'True' || reason === PARTLY_ENFORCED_REASON);
+  const lockedNote = isLocked ? '; these are locked, too' : '';
   const message = `matched leaves out ${uncountedResources.join(', ')}${lockedNote}`;
   return buildFalseCondition('NotCounted', message);
 }

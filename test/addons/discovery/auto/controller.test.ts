@@ -255,15 +255,19 @@ describe('a new etcd', () => {
       {},
       podObject('web-0', { labels: { app: 'etcd', [POD_NAME]: 'web-0' }, spec: { containers: [] } }),
     ],
-  ])('gets no EtcdGuard and one Event when it can’t be protected: %s', async (reason, options, beside) => {
-    if (beside !== undefined) api.put(beside);
-    install(options);
-    await advanceSeconds(3_600);
-    expect(listWrites()).toEqual([]);
-    expect(events).toMatchObject([{ reason, type: 'Warning', involvedObjects: [{ kind: 'StatefulSet' }] }]);
-    expect(api.calls.filter(({ plural }) => plural === 'secrets')).toEqual([]);
-    expect(api.calls.filter(({ plural }) => plural === 'pods').length).toBeLessThan(15);
-  });
+  ])(
+    'gets no EtcdGuard, and an Event three times an hour, when it can’t be protected: %s',
+    async (reason, options, beside) => {
+      if (beside !== undefined) api.put(beside);
+      install(options);
+      await advanceSeconds(3_600);
+      expect(listWrites()).toEqual([]);
+      const event = { reason, type: 'Warning', involvedObjects: [{ kind: 'StatefulSet' }] };
+      expect(events).toMatchObject([event, event, event]);
+      expect(api.calls.filter(({ plural }) => plural === 'secrets')).toEqual([]);
+      expect(api.calls.filter(({ plural }) => plural === 'pods').length).toBeLessThan(15);
+    },
+  );
 
   test.each<[string, Partial<typeof USUAL>]>([
     ['flags', {}],
@@ -480,12 +484,12 @@ describe('an auto-made EtcdGuard', () => {
     await advanceSeconds();
   });
 
-  test('records one Event when it does not reach its etcd, and one when it does', async () => {
+  test('repeats an Event while it does not reach its etcd, and records one when it does', async () => {
     await setStatus({});
     await advanceSeconds(3_600);
     await setStatus(HEALTHY);
     await advanceSeconds(3_600);
-    expect(events.map(({ reason }) => reason)).toEqual(['NotReached', 'AutoProtected']);
+    expect(events.map(({ reason }) => reason)).toEqual(['NotReached', 'NotReached', 'NotReached', 'AutoProtected']);
   });
 
   test('retests its connection after a TLS failure, but not when etcd is silent', async () => {

@@ -235,13 +235,14 @@ describe("an operator's etcd", () => {
       () => api.put(guardObject({ name: 'kv', spec: { selector: { matchLabels: { a: 'b' } } } })),
     ],
     ['TooManyGuards', 'the limit is reached', () => start(0)],
-  ])('gets no EtcdGuard and one Event %s when %s', async (reason, _, change) => {
+  ])('gets no EtcdGuard and an Event %s three times an hour when %s', async (reason, _, change) => {
     api.put(headlessService());
     putMembers();
     change();
     await advanceSeconds(3_600);
     expect(api.calls.filter(({ verb }) => verb === 'create').map(({ name }) => name)).not.toContain('kv');
-    expect(events.filter(({ involvedObjects }) => involvedObjects[0]?.name === 'kv')).toMatchObject([{ reason }]);
+    const ownEvents = events.filter(({ involvedObjects }) => involvedObjects[0]?.name === 'kv');
+    expect(ownEvents).toMatchObject([{ reason }, { reason }, { reason }]);
   });
 
   test.each<[string, MemberPodOptions, object]>([

@@ -151,7 +151,7 @@ describe('etcd-guard init', () => {
     };
     expect(await runWith(true)).toMatchObject({
       out: `${PROTECTION}    deletionProtection: true\n`,
-      err: expect.stringContaining('\n  EtcdGuard etcd protects its PVCs from deletion'),
+      err: expect.stringContaining('\n  EtcdGuard etcd has deletion protection for its PVCs'),
     });
     expect(JSON.stringify(await runWith(false))).not.toContain('deletionProtection');
   });
@@ -442,7 +442,7 @@ spec:
     const { exitCode, out, err } = await run(kubernetes);
     expect({ exitCode, err }).toStrictEqual({
       exitCode: 0,
-      err: `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP\n  EtcdGuard mine protects it already\n  ${NO_VOLUME}\n`,
+      err: `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP\n  EtcdGuard mine already selects its pods\n  ${NO_VOLUME}\n`,
     });
     expect(out).toContain('kind: Namespace');
     expect(out).not.toContain('kind: EtcdGuard');

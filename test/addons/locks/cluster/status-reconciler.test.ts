@@ -100,6 +100,7 @@ describe('the reconciler of lock statuses', () => {
       discovery,
       configurationRef: CONFIGURATION,
       isEnabled: true,
+      mode: 'enforce',
       mayWrite: () => mayWrite,
       log: createLogger('warn', {
         write(line) {

@@ -4,6 +4,7 @@ import { buildFalseCondition } from '../../../../src/kubernetes/api/metav1.ts';
 import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { readWebhookScope, parseWebhookScope } from '../../../../src/kubernetes/guards/protection.ts';
 import { buildLockStatus, findEnforcementGap, type LockFindings } from '../../../../src/addons/locks/cluster/status.ts';
+import type { Mode } from '../../../../src/webhook/admission/mode.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { readManifest } from '../../../harness/crd-fields.ts';
 import { lockObject } from './lock-objects.ts';
@@ -29,15 +30,19 @@ function buildStatus(
   spec: Readonly<Record<string, unknown>> = {},
   found: Partial<LockFindings> = {},
   object: KubernetesObject = lockObject(spec),
+  mode: Mode = 'enforce',
 ) {
-  return buildLockStatus({
-    parsedLock: parseLock(object),
-    enforcementGap: null,
-    unknownResources: [],
-    matched: 2,
-    uncountedResources: [],
-    ...found,
-  });
+  return buildLockStatus(
+    {
+      parsedLock: parseLock(object),
+      enforcementGap: null,
+      unknownResources: [],
+      matched: 2,
+      uncountedResources: [],
+      ...found,
+    },
+    mode,
+  );
 }
 
 function describeStatus(
@@ -235,4 +240,11 @@ describe('whether a lock is enforced', () => {
     const scope = parseWebhookScope({ ...lockObject(), webhooks }, 'x', 'locks');
     expect(getReason({ resources: ['jobs.batch'] }, {}, scope)).toBeNull();
   });
+});
+
+test('in audit mode a lock claims to deny and lock nothing, but InForce stays True', () => {
+  const status = buildStatus({}, { uncountedResources: ['secrets'] }, lockObject(), 'audit');
+  expect(status.reason).toBe('AuditMode');
+  expect(status.conditions).toContainEqual(expect.objectContaining({ type: 'InForce', status: 'True' }));
+  expect(JSON.stringify(status)).not.toMatch(/Enforced|denied|locked/);
 });

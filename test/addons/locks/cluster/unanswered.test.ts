@@ -20,6 +20,7 @@ test.each([
   const said: string[] = [];
   const reconciler = new LockStatusReconciler({
     isEnabled: false,
+    mode: 'enforce',
     api,
     discovery: { listResources: async () => SERVED },
     configurationRef: CONFIGURATION,
