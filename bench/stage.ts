@@ -79,12 +79,6 @@ export class Stage {
     return { host: HOST, port, ca: this.#parts.ca };
   }
 
-  getShotTarget(shot: ShotName): Target {
-    const { bare, bareRound } = this.#parts;
-    if (shot === 'bare') return this.buildTarget(bare);
-    return this.buildTarget(shot === 'bare with a round' ? bareRound : this.guard);
-  }
-
   /** Waits until the leader is known, and returns the pods that a review can be about. */
   async readRoles(): Promise<{ readonly leader: string; readonly follower: string | null }> {
     const leader = await this.etcd.waitForLeader();

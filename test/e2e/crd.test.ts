@@ -278,7 +278,9 @@ describe('EtcdGuards on a real API server', () => {
   });
 
   test('are not in the category "all", so kubectl delete all skips them', async () => {
+    await api.apply(guard('not-in-all'));
     const { stdout } = await api.kubectl('get', 'all', '-o', 'name');
+    expect(stdout).toContain('service/kubernetes');
     expect(stdout).not.toContain('etcdguard');
   });
 

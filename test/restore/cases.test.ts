@@ -149,7 +149,10 @@ test.each(readdirSync(CASES))('decides each case of %s as it expects', async (fi
   const blocks = readFileSync(path, 'utf8').trimEnd().split('\n\n');
   const decided = blocks.map(async (block) => {
     const [head, command = '', input = ''] = /^(?:#.*\n)*(.*)\n([^]*?)\n----/.exec(block) ?? [];
-    return head === undefined ? block : `${head}\n${await getOutcome(command, input)}`;
+    if (head !== undefined) return `${head}\n${await getOutcome(command, input)}`;
+    if (/^[^#]/m.test(block))
+      throw new Error(`${file} has a paragraph that is neither a case nor a comment:\n${block}`);
+    return block;
   });
   const text = `${(await Promise.all(decided)).join('\n\n')}\n`;
   if (process.env['UPDATE_CASES']) writeFileSync(path, text);
