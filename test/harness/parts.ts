@@ -71,6 +71,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/locks.test.ts': CONTROLLERS,
   'test/e2e/logins.test.ts': [...CONTROLLERS, 'login etcd'],
   'test/e2e/manifest-schemas.test.ts': ['current kubectl'],
+  'test/e2e/mode-switch.test.ts': [...CONTROLLERS, 'current kubectl', 'helm', 'history'],
   'test/e2e/node-faults.test.ts': [...CONTROLLERS, 'strace'],
   'test/e2e/node-releases.test.ts': [...KUBERNETES, 'other Nodes'],
   'test/e2e/observing.test.ts': [...KUBERNETES, 'jq'],
