@@ -59,10 +59,12 @@ async function read() {
 }
 
 async function waitForStatus(expected: Readonly<Record<string, unknown>>): Promise<void> {
-  await until(`status ${JSON.stringify(expected)}`, async () => {
+  const matches = async () => {
     expect(await read()).toMatchObject(expected);
     return true;
-  });
+  };
+  // Shorter than the interval of an unchanged cluster, so that the change itself must cause the reconcile.
+  await until(`status ${JSON.stringify(expected)}`, matches, { timeoutMs: 15_000 });
 }
 
 /** The one that holds the Lease now, and the other. */

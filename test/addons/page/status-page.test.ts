@@ -100,7 +100,10 @@ describe('the page', () => {
     );
   });
 
-  test('observes only the EtcdGuards that it shows, once for all viewers', async () => {
+  test('observes only the EtcdGuards that it shows, once for all viewers', async ({ onTestFinished }) => {
+    // No observation grows old between the requests.
+    vi.useFakeTimers({ toFake: ['performance'] });
+    onTestFinished(() => void vi.useRealTimers());
     for (let n = 0; n < 60; n += 1) put(buildObservation({ name: `etcd-${n}` }));
     await Promise.all([ask('/'), ask('/'), ask('/')]);
     expect(looked).toHaveLength(20);
