@@ -92,6 +92,8 @@ export function buildGuardReport(observation: Observation): GuardReport {
   const pods = observation.pods.map(toPodReport);
   const hasAgreedMemberList = view?.memberListState === 'agreed';
   const memberAnswers = new Map(Array.from(answers, ([pod, answer]) => [pod, describeAnswer(answer)]));
+  // Without an agreed member list, one note gives the cause for all pods.
+  const failedChecks = hasAgreedMemberList ? describePodsWithoutVerdict(pods) : [];
   const showsLastKnownVoters = !hasAgreedMemberList && status.voters !== null;
   return {
     title: toObjectKey(observation.guard),
@@ -104,6 +106,7 @@ export function buildGuardReport(observation: Observation): GuardReport {
     leaderless: view?.leader.kind === 'leaderless',
     notes: [
       ...listObservationNotes(observation),
+      ...failedChecks,
       ...(showsLastKnownVoters ? describeLastKnownVoters(object, Date.now()) : []),
     ],
     isConclusive: hasAgreedMemberList && pods.every(hasVerdict),
@@ -168,7 +171,7 @@ export function listSpecNotes(accepted: Observation['accepted']): readonly strin
 
 const MAX_LISTED_MESSAGES = 3;
 
-/** Returns one note per distinct message among the pods that the API server did not judge. */
+/** Returns one note per distinct message among the pods that could not be checked. */
 export function describePodsWithoutVerdict(pods: readonly PodReport[]): readonly string[] {
   const podsWithoutVerdict = pods.filter((pod) => !hasVerdict(pod));
   const byMessage = Map.groupBy(podsWithoutVerdict, ({ message }) => message);

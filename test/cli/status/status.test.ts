@@ -49,6 +49,19 @@ test('gives members the same timeout as a review with that deadline', async () =
   expect(Math.max(...askedMs)).toBe(createDeadline(2_500, 0, () => 0).memberTimeoutMs);
 });
 
+test('gives the cause in a note when the quorum check of a pod fails', async () => {
+  const pods = ['etcd-0', 'etcd-1', 'etcd-2'];
+  const etcd = new FakeEtcd(pods);
+  etcd.member('etcd-2').reach = 'servesNoRead';
+  const source = createSource(etcd, loadedGuard({ pods }));
+  const guards = { ...createGuardsWith().guards, source, find: async () => source.guards.map((one) => one.snapshot()) };
+  const [report] = (await readStatusReport(guards, ALL)).guards;
+  expect(report).toMatchObject({
+    isConclusive: false,
+    notes: [expect.stringMatching(/^etcd-1: Can't tell .* etcd-2 did not serve a linearizable read/)],
+  });
+});
+
 test('reports no locks with EtcdGuards from files', async () => {
   expect(await readStatusReport(createGuardsWith().guards, ALL)).toMatchObject({ addOnObjects: [] });
 });
