@@ -559,9 +559,9 @@ spec:
                   description: >-
                     The reason of the most severe condition that is not True. Absent if there is none. The
                     order of severity is DataKept, Accepted, InForce, Writable, Progressing, Reachable,
-                    Healthy (without a leader), ServiceFound, Healthy, Resilient, Injects. Until a quorum
-                    has been seen, Injects comes right after InForce, because the EtcdGuard may exist only
-                    for injection.
+                    Healthy (without a leader), ServiceFound, Healthy, Resilient, Injects, Authenticated.
+                    Until a quorum has been seen, Injects comes right after InForce, because the EtcdGuard
+                    may exist only for injection.
                   minLength: 1
                   maxLength: 1024
                   pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$'
@@ -763,8 +763,9 @@ spec:
                     installed. DataKept: some members will lose their data with their pods, because their
                     PVCs, or the owner of their PVCs, are being deleted. Writable: etcd has an alarm.
                     Progressing: etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service
-                    does not exist. Auditing is present only in audit mode, and is then True. In that mode,
-                    the other conditions describe what would be protected.
+                    does not exist. Authenticated: etcd has authentication on, and spec.members.auth is not
+                    set. Auditing is present only in audit mode, and is then True. In that mode, the other
+                    conditions describe what would be protected.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:
@@ -775,7 +776,7 @@ spec:
                         type: string
                         description: >-
                           Reachable, Healthy, Accepted, Resilient, InForce, DeletionProtected, Injects,
-                          DataKept, Writable, Progressing, ServiceFound or Auditing.
+                          DataKept, Writable, Progressing, ServiceFound, Authenticated or Auditing.
                         minLength: 1
                         maxLength: 316
                       status:

@@ -298,6 +298,8 @@ export interface ProofAnswer {
   readonly statusAfterRead: Pick<StatusAnswer, 'id' | 'clusterId' | 'leader' | 'raftIndex'> | null;
   /** Why the read or the Status call failed, or null if both succeeded. */
   readonly cause: Cause | null;
+  /** Set if etcd rejected the read, which is sent without a user, and then answered Status. No verdict uses this. */
+  readonly lackedUser?: true;
 }
 
 /** An active entry in the reservation ledger. */

@@ -134,6 +134,7 @@ export const askProof: MemberQuery<ProofAnswer> = async (connection, context) =>
     served: true,
     statusAfterRead,
     cause: statusAfterRead === null ? NO_MEMBER_ID : null,
+    ...(lackedUser(read) && { lackedUser: true }),
   };
 };
 
@@ -148,6 +149,10 @@ const AFTER_READ_INDEX: ReadonlySet<string | null> = new Set([
 
 function wasServed(read: Outcome<IRangeResponse>): boolean {
   return read.ok || AFTER_READ_INDEX.has(getEtcdError(read.failure.cause));
+}
+
+function lackedUser(read: Outcome<IRangeResponse>): boolean {
+  return !read.ok && getEtcdError(read.failure.cause) === 'user name is empty';
 }
 
 /** Returns why a request failed. One that has not ended has timed out. */

@@ -66,7 +66,11 @@ export interface EtcdCluster {
   ): Promise<ReadonlyMap<string, Answer>>;
 
   /** Has each endpoint serve a linearizable read, and then asks for its Status. Rounds are shared as in `ask`. */
-  prove(endpoints: readonly MemberEndpoint[], timeoutMs: number): Promise<ReadonlyMap<string, ProofAnswer>>;
+  prove(
+    endpoints: readonly MemberEndpoint[],
+    timeoutMs: number,
+    options?: RoundOptions,
+  ): Promise<ReadonlyMap<string, ProofAnswer>>;
 
   /** Asks the leader to transfer the leadership. Rejects with an EtcdRequestError. */
   moveLeader(leader: MemberEndpoint, to: MemberId, timeoutMs: number): Promise<void>;

@@ -53,6 +53,7 @@ const CONDITION_TYPES = [
   'Progressing',
   'ServiceFound',
   'DeletionProtected',
+  'Authenticated',
 ] as const;
 
 /** metav1.Condition. */
@@ -110,12 +111,13 @@ interface ObservedCluster extends RoundResult {
 }
 
 /**
- * The conditions about the etcd's StatefulSet rollouts, its Services and the owners of its claims. Only the etcd-guard
- * replica that holds the Lease determines them. Each field holds a condition with status False, or is null.
+ * The conditions about the etcd's rollouts, Services and authentication, and the owners of its claims. Only the replica
+ * of etcd-guard that holds the Lease determines them. Each field holds a condition with status False, or is null.
  */
 export interface WorkloadConditions {
   readonly Progressing: ConditionState | null;
   readonly ServiceFound: ConditionState | null;
+  readonly Authenticated: ConditionState | null;
   readonly DataKept: ConditionState | null;
 }
 
@@ -147,6 +149,7 @@ export function buildClusterStatus(
     Injects: null,
     Progressing: null,
     ServiceFound: null,
+    Authenticated: null,
     DataKept: null,
     DeletionProtected: null,
     hasSeenQuorum: true,
@@ -232,7 +235,8 @@ export function withTransitionTimes(
  * - Reachable precedes Healthy, because the health of an unreachable cluster is unknown.
  * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy. ServiceFound follows NoLeader and
  *   LeaderUnclear, so that it does not hide a lost quorum.
- * - DataNotPersistent and QuorumOnOneNode are last, because they may stay for good and would hide what follows them.
+ * - DataNotPersistent, QuorumOnOneNode and Authenticated are last, because they may stay for good and would hide what
+ *   follows them.
  */
 const SEVERITY_ORDER: readonly string[] = [
   'DataKept',
@@ -249,6 +253,7 @@ const SEVERITY_ORDER: readonly string[] = [
   'Injects',
   'DataNotPersistent',
   'QuorumOnOneNode',
+  'Authenticated',
 ];
 /**
  * A guard that has never seen a quorum might be used only to inject files into pods (`spec.inject`), so the Injects

@@ -77,7 +77,7 @@ function getPlacement({ snapshot, nodes = [] }: GuardWithContext): Placement | u
   return { pods, nodes };
 }
 
-/** Returns the conditions about rollouts, Services and the owners of claims from the stored status. */
+/** Returns the conditions that only the Lease holder determines, from the stored status. */
 export function getStoredWorkloadConditions({ storedStatus }: ResolvedGuard): WorkloadConditions {
   const find = (type: keyof WorkloadConditions) => {
     const stored = storedStatus.conditions?.find((condition) => condition.type === type);
@@ -87,6 +87,7 @@ export function getStoredWorkloadConditions({ storedStatus }: ResolvedGuard): Wo
   return {
     Progressing: find('Progressing'),
     ServiceFound: find('ServiceFound'),
+    Authenticated: find('Authenticated'),
     DataKept: DataKept?.reason === 'ClaimOwnerDeleted' ? DataKept : null,
   };
 }

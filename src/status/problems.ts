@@ -4,7 +4,13 @@ import { toSentence } from '../text/sentence.ts';
  * Conditions for problems that neither the status columns nor the members' health show. Each condition is in the status
  * only while it is False.
  */
-const PROBLEM_CONDITIONS: ReadonlySet<string> = new Set(['DataKept', 'Writable', 'Progressing', 'ServiceFound']);
+const PROBLEM_CONDITIONS: ReadonlySet<string> = new Set([
+  'DataKept',
+  'Writable',
+  'Progressing',
+  'ServiceFound',
+  'Authenticated',
+]);
 
 /** Returns a sentence for each problem that can exist even while etcd has a leader and all voters are healthy. */
 export function describeProblems({

@@ -17,6 +17,7 @@ import { buildGuardStatus, getStoredWorkloadConditions } from './guard-snapshot.
 import type { ClusterStatus, WorkloadConditions } from './cluster-status.ts';
 import { readDeletedOwnerCondition } from './deleted-owners.ts';
 import { RolloutMonitor } from './held-rollout.ts';
+import { readAuthenticatedCondition } from './missing-credentials.ts';
 import { readServiceFoundCondition } from './missing-service.ts';
 import { withMode } from './mode.ts';
 import type { ReconcileHook, WriteContext } from './reconcile-hook.ts';
@@ -298,9 +299,10 @@ export class StatusReconciler {
     const pods = resolved.snapshot?.livePods ?? [];
     const { protectionGap, closedByName } = this.#namespaces.findProtection(guard.namespace, pods);
     const round = askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs });
-    const [roundResult, workload, nodes] = await Promise.all([
+    const [roundResult, workload, Authenticated, nodes] = await Promise.all([
       round,
       this.#readWorkloadConditions(resolved, protectionGap, state, round),
+      readAuthenticatedCondition(resolved, round, { keepOpenMs }),
       this.#nodes.read(pods),
     ]);
     // Stop if the guard was deleted meanwhile. Going on would recreate its metrics.
@@ -316,7 +318,7 @@ export class StatusReconciler {
       },
       failure === undefined ? roundResult : null,
       new Date().toISOString(),
-      workload,
+      { ...workload, Authenticated },
     );
     state.lastViewSummary = summarizeView(roundResult.view);
     state.unprotectedPodCount = guard.suspended === true ? 0 : (protectionGap?.pods?.length ?? 0);
@@ -331,7 +333,7 @@ export class StatusReconciler {
     protectionGap: ProtectionGap | null,
     { rollouts }: GuardState,
     round: Promise<RoundResult>,
-  ): Promise<WorkloadConditions> {
+  ): Promise<Omit<WorkloadConditions, 'Authenticated'>> {
     const stored = getStoredWorkloadConditions(resolved);
     const { snapshot } = resolved;
     if (snapshot === null) return rollouts !== null ? stored : { ...stored, Progressing: null };

@@ -341,6 +341,7 @@ const CAUSES: Readonly<Record<string, Cause>> = {
   tls: { kind: 'TlsError', text: 'unknown ca' },
   expired: { kind: 'CertificateRejected', text: 'certificate expired' },
   login: { kind: 'LoginRejected', text: 'authentication failed' },
+  noUser: { kind: 'UserMissing', method: 'Status', user: null },
 };
 
 function getCause(name: string): Cause {

@@ -77,11 +77,7 @@ const storedSchema = z.object({
     uid: z.string(),
     ownerReferences: z.array(z.object({ kind: z.string() })).default([]),
   }),
-  spec: z.looseObject({
-    // Without the expressions, which each version of auto-protect writes in its own way.
-    selector: z.object({ matchLabels: z.record(z.string(), z.string()) }),
-    policy: z.looseObject({ deletionProtection: z.boolean().optional() }),
-  }),
+  spec: z.looseObject({ policy: z.looseObject({ deletionProtection: z.boolean().optional() }) }),
   status: z.object({
     quorumSeenTime: z.string(),
     // Without the raft index, which moves on.

@@ -55,6 +55,8 @@ export class FakeEtcd implements EtcdCluster {
   closed = 0;
   /** Its member list has peer URLs, which commands can repeat. */
   listsPeerUrls = false;
+  /** Authentication is on, in a version that answers Status without a user. */
+  hasAuthentication = false;
   whenMoved: MoveBehaviour = 'moves';
   /** The alarms that every member reports. */
   alarms: Partial<Pick<StatusAnswer, 'corrupt' | 'hasCorruptAlarmWithoutMember' | 'noSpace'>> = {};
@@ -204,6 +206,7 @@ export class FakeEtcd implements EtcdCluster {
       served: true,
       statusAfterRead: { id: member.id, clusterId: CLUSTER_ID, leader, raftIndex: RAFT_INDEX },
       cause: null,
+      ...(this.hasAuthentication && { lackedUser: true }),
     };
   }
 

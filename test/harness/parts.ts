@@ -40,6 +40,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/advice.test.ts': [...CONTROLLERS, 'jq', 'openssl'],
   'test/e2e/audit-requests.test.ts': [...CONTROLLERS, 'helm', 'history'],
   'test/e2e/auto-protect-changes.test.ts': [...CONTROLLERS, 'helm'],
+  'test/e2e/auto-protect-charts.test.ts': [...CONTROLLERS, 'helm', 'login etcd'],
   'test/e2e/auto-protect.test.ts': [...CONTROLLERS, 'helm'],
   'test/e2e/canaries.test.ts': KUBERNETES,
   'test/e2e/causes.test.ts': [...CONTROLLERS, 'linux'],

@@ -73,7 +73,7 @@ describe('a cluster with authentication', () => {
     expect(Object.values(listKinds(await etcd.ask(endpoints, 5000)))).toEqual([kind, kind, kind]);
     const statusAfterRead = isOpen ? { leader: (await cluster.waitForLeader()).id } : null;
     for (const answer of (await etcd.prove(endpoints, 5000)).values()) {
-      expect(answer).toMatchObject({ served: true, statusAfterRead });
+      expect(answer).toMatchObject({ served: true, statusAfterRead, ...(isOpen && { lackedUser: true }) });
     }
     etcd.close();
   });

@@ -337,6 +337,38 @@ describe('an alarm', () => {
   });
 });
 
+describe('authentication without credentials', () => {
+  const ADVICE = 'spec.members.auth of EtcdGuard default/etcd, and give etcd-guard a Role';
+
+  test('is shown while etcd still answers Status without a user, until authentication is off', async () => {
+    etcd.hasAuthentication = true;
+    await advance(INTERVAL_MS);
+    expect(getStatus()).toMatchObject({ reason: 'CredentialsMissing', health: '3/3', disruptionsAllowed: 1 });
+    await expectShownEverywhere('Authenticated', ADVICE);
+    etcd.hasAuthentication = false;
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBeUndefined();
+  });
+
+  test('is shown if a member requires a user, and does not hide that the member is not healthy', async () => {
+    etcd.member('etcd-2').reach = 'forbids';
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBe('NotAllVotersHealthy');
+    await expectShownEverywhere('Authenticated', ADVICE);
+  });
+
+  test('stays while no member answers, and ends when the EtcdGuard gets credentials', async () => {
+    etcd.hasAuthentication = true;
+    await advance(INTERVAL_MS);
+    for (const pod of PODS) etcd.stop(pod);
+    await advance(2 * INTERVAL_MS);
+    expect(findCondition('Authenticated')?.status).toBe('False');
+    changeSpec({ members: { auth: { secretName: 'root' } } });
+    await advance(INTERVAL_MS);
+    expect(findCondition('Authenticated')).toBeUndefined();
+  });
+});
+
 describe('a missing Service', () => {
   beforeEach(async () => {
     api.remove('Service', 'peers');

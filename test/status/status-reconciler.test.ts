@@ -487,7 +487,7 @@ describe('the status of an EtcdGuard', () => {
     etcd.hold = () => released;
     api.put(podObject('etcd-1', { terminating: true }));
     await advance(500);
-    expect(etcd.calls.at(-1)).toBe('ask');
+    expect(etcd.calls.slice(-2)).toEqual(['ask', 'prove']);
     const before = looked.length;
     api.remove('EtcdGuard', 'etcd');
     release();

@@ -216,6 +216,11 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'Give the pods a podAntiAffinity or a topologySpreadConstraint on kubernetes.io/hostname. Surviving the loss of any one node requires three nodes.',
     'A member on a local volume stays on its node: to move it, replace the member and its volume.',
   ],
+  CredentialsMissing: [
+    'rollouts and drains stop once a member runs a version of etcd that requires a user',
+    "etcd has authentication on, and the EtcdGuard has no spec.members.auth. From 3.4.42, 3.5.28 and 3.6 on, etcd answers etcd-guard's checks only with a user.",
+    "Put the password of etcd's root user into a Secret, name it in spec.members.auth, and give etcd-guard a Role to read that Secret (docs/etcdguard.md#add-a-password).",
+  ],
 };
 
 /** The remaining condition reasons, which are healthy states or consequences of a failure above. */

@@ -8,10 +8,29 @@ import { findRejectedSetting } from '../cause.ts';
 
 const REPAIR_LINK = formatRepairLink('the-certificate-authority-or-the-password-changes');
 
-/** Returns the next step if members want credentials that auto-protect may not read, or else null. */
+/** What has changed since connecting last worked, and the steps that follow from it. */
+interface Change {
+  readonly why: string;
+  readonly next: readonly Advice[];
+}
+
+/** True if the member requires a user, and the guard has none. */
+export function lacksUser(answer: Answer | undefined): boolean {
+  return findCause(answer)?.kind === 'UserMissing';
+}
+
+/**
+ * Says how to give a guard in Kubernetes a user. `autoProtect.secrets` is no alternative, because auto-protect finds
+ * only passwords that etcd's pods use.
+ */
+export function formatCredentialsAdvice({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
+  return `put the password of etcd's root user into a Secret, name it in spec.members.auth of EtcdGuard ${namespace}/${name}, and give etcd-guard a Role to read that Secret (see docs/etcdguard.md#add-a-password)`;
+}
+
+/** Returns the next step if members want a certificate that auto-protect may not read, or else null. */
 export function findSecretsAdvice(guard: Guard | undefined, answers: ReadonlyMap<string, Answer> | null) {
   const rejected = new Set([...(answers?.values() ?? [])].map(getRejectedSetting));
-  if (!guard?.lacksSecrets || !(rejected.has('tls') || rejected.has('login'))) return null;
+  if (!guard?.lacksSecrets || !rejected.has('tls')) return null;
   return 'if etcd now needs a Secret, turn on autoProtect.secrets, or protect it by hand (docs/protect-your-etcd.md)';
 }
 
@@ -19,9 +38,7 @@ export function findSecretsAdvice(guard: Guard | undefined, answers: ReadonlyMap
  * Explains why members now reject etcd-guard's certificate or login, although connecting worked before. Returns null if
  * no member rejects these credentials, or if the connection settings might never have been right.
  */
-export function describeChangedCredentials(
-  context: RuleContext,
-): { readonly why: string; readonly next: readonly Advice[] } | null {
+export function describeChangedCredentials(context: RuleContext): Change | null {
   const { guard, situation } = context;
   // EtcdGuards from files (`podsFrom` is 'addresses') don't record whether they have seen a quorum, and can't be
   // suspended with kubectl.
@@ -29,28 +46,29 @@ export function describeChangedCredentials(
   const secretsAdvice = findSecretsAdvice(guard, situation.answers);
   if (secretsAdvice !== null)
     return { why: 'Its TLS settings or its credentials have changed.', next: [[secretsAdvice]] };
-  const rejectedSettings = new Set([...(situation.answers?.values() ?? [])].map(getRejectedSetting));
+  const rejectsTls = guard.usesTls === true && listAnswers(context).map(getRejectedSetting).includes('tls');
+  const change = rejectsTls ? describeChangedTls(guard, context) : describeChangedLogin(guard, context);
   const retry = ['then make its controller retry at once', formatRetryCommand(situation.target)] as const;
-  if (rejectedSettings.has('tls') && guard.usesTls === true) {
-    const { why, next } = describeChangedTls(guard, context);
-    return { why, next: [...next, retry] };
+  return change && { why: change.why, next: [...change.next, retry] };
+}
+
+function describeChangedLogin(guard: Guard, context: RuleContext): Change | null {
+  const answers = listAnswers(context);
+  if (answers.some(lacksUser)) {
+    return { why: 'etcd now requires authentication.', next: [[formatCredentialsAdvice(guard)]] };
   }
-  if (!rejectedSettings.has('login')) return null;
+  if (!answers.map(getRejectedSetting).includes('login')) return null;
   return {
     why: 'Authentication worked before, so the user or the password has changed, in etcd or in the Secret.',
     next: [
       [`make spec.members.auth of EtcdGuard ${formatGuardName(context)} and etcd agree (see ${REPAIR_LINK})`],
       ['if that requires a restart of etcd, suspend its EtcdGuard until that is done', formatSuspendCommand(guard)],
-      retry,
     ],
   };
 }
 
-function describeChangedTls(
-  guard: Guard,
-  context: RuleContext,
-): { readonly why: string; readonly next: readonly Advice[] } {
-  if ([...(context.situation.answers?.values() ?? [])].some(rejectsOwnCertificate)) {
+function describeChangedTls(guard: Guard, context: RuleContext): Change {
+  if (listAnswers(context).some(rejectsOwnCertificate)) {
     return {
       why: "TLS worked before, but etcd now rejects etcd-guard's client certificate: it has expired, is revoked, or is from another CA.",
       next: [
@@ -84,6 +102,16 @@ export function buildCertificateAdvice(pod: string, { guard, situation }: RuleCo
     ];
   }
   return [`renew the certificates of ${pod}, or restart it if it has the old CA: see ${REPAIR_LINK}`];
+}
+
+/** Returns the advice for a single member that requires a user. Null for any other answer, and for guards from files. */
+export function buildCredentialsAdvice(pod: string, { guard, situation }: RuleContext): Advice | null {
+  if (guard === null || guard.podsFrom === 'addresses' || !lacksUser(situation.answers?.get(pod))) return null;
+  return [formatCredentialsAdvice(guard)];
+}
+
+function listAnswers({ situation }: RuleContext): readonly Answer[] {
+  return [...(situation.answers?.values() ?? [])];
 }
 
 function getRejectedSetting(answer: Answer | undefined) {

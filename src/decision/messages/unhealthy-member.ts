@@ -4,7 +4,7 @@ import { getMemberName, type MemberView, isLeader } from '../cluster-view.ts';
 import type { RuleContext } from '../rule-context.ts';
 import { findCause } from '../situation.ts';
 import { formatGuardName, formatRetrySuffix } from './format.ts';
-import { buildCertificateAdvice } from './rejected-credentials.ts';
+import { buildCertificateAdvice, buildCredentialsAdvice } from './rejected-credentials.ts';
 import { formatRepairLink } from './repair-page.ts';
 import { pointToReplacement } from './replace-member.ts';
 
@@ -47,7 +47,8 @@ export function buildSettingsAdvice(pod: string, context: RuleContext): Advice |
   const setting = findRejectedSetting(findCause(context.situation.answers?.get(pod)));
   if (setting === null) return null;
   return (
-    buildCertificateAdvice(pod, context) ?? [
+    buildCertificateAdvice(pod, context) ??
+    buildCredentialsAdvice(pod, context) ?? [
       `make ${pod} and spec.members of EtcdGuard ${formatGuardName(context)} agree${formatRetrySuffix(context)}`,
     ]
   );

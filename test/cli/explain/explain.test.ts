@@ -33,6 +33,7 @@ test('knows exactly the reasons that a condition of an EtcdGuard can have', asyn
     'status/deletion-protection',
     'status/alarms',
     'status/held-rollout',
+    'status/missing-credentials',
     'status/missing-service',
     'status/weaknesses',
     'status/accepted-condition',
