@@ -115,7 +115,7 @@ export interface Guard {
 }
 
 /**
- * Why a member can't be running: the relevant containers are waiting or terminated on a Ready node,
+ * Why a member can't be running: the relevant containers are waiting, terminated or idle on a Ready node,
  * or the node is marked as out of service.
  */
 export type DownCause = 'ContainersEnded' | 'NodeOutOfService';
@@ -274,7 +274,7 @@ export interface SilentAnswer {
   readonly cause: Cause;
   /** Set if the query ran until its timeout. */
   readonly timedOut?: true;
-  /** Set if the pod's status shows no running container. */
+  /** Set if the pod shows that no container runs etcd. */
   readonly isStopped?: true;
 }
 
