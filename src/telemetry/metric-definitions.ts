@@ -55,7 +55,8 @@ export const METRICS = {
   auditedDenials: {
     name: 'etcdguard_audited_denials_total',
     type: 'counter',
-    summary: 'Reviews that were allowed in audit mode, and that enforcing would deny; dry runs are not counted.',
+    summary:
+      'Reviews that were allowed in audit mode, and that enforcing would deny; dry runs are not counted. One request may cause two reviews.',
     absent: 'Each series is absent until its first review.',
     labels: {
       kind: ['Pod', 'PersistentVolumeClaim', 'StatefulSet', 'ExclusiveLock'],

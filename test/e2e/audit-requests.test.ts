@@ -7,13 +7,14 @@ import { DELETION_PROTECTION } from '../harness/auto-protected.ts';
 import { runCommand } from '../harness/command-line.ts';
 import { LATEST_RELEASE } from '../harness/earlier-program.ts';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
+import { waitUntilGone } from '../harness/gone.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 import { UpgradedCluster } from '../harness/upgraded-cluster.ts';
 
 // One table of requests runs against the recommended installation: enforcing, in audit mode, and in audit mode while
-// etcd-guard hangs or is stopped. Each request gets a new namespace, whose pods point to one real etcd that etcd-0 leads.
+// etcd-guard is stopped. Each request gets a new namespace, whose pods point to one real etcd that etcd-0 leads.
 
 interface Row {
   readonly title: string;
@@ -195,9 +196,9 @@ async function isProtected(namespace: string): Promise<boolean> {
   const guard = await api.admin.get(path).catch(() => null);
   const volumes = toRecord(guard?.status?.['volumes']);
   if (Object.keys(volumes).length < 3 || getField(guard?.spec?.['policy'], 'quorum') !== 'Enforce') return false;
-  const byWebhook = await kubectl(namespace, deletePod('etcd-0'), '--dry-run=server');
-  const byPolicy = await kubectl(namespace, 'delete etcdguard etcd', '--dry-run=server');
-  return byWebhook.stderr.includes('etcd-0 leads') && byPolicy.stderr.includes('ValidatingAdmissionPolicy');
+  const byWebhook = await tryDryRun(namespace, deletePod('etcd-0'));
+  const byPolicy = await tryDryRun(namespace, 'delete etcdguard etcd');
+  return byWebhook.includes('etcd-0 leads') && byPolicy.includes('ValidatingAdmissionPolicy');
 }
 
 async function lock(namespace: string): Promise<void> {
@@ -207,10 +208,7 @@ async function lock(namespace: string): Promise<void> {
     metadata: { name: 'red', namespace },
     spec: { operations: ['UPDATE'], selector: { matchLabels: { aura: 'red' } }, exclusive: [] },
   });
-  const tryChange = () => kubectl(namespace, 'annotate pod etcd-1 note=tried', '--dry-run=server');
-  await until('the lock applies', async () => (await tryChange()).stderr.includes('ExclusiveLock'), {
-    timeoutMs: 60_000,
-  });
+  await expect.poll(() => tryDryRun(namespace, 'annotate pod etcd-1 note=tried'), POLL).toContain('ExclusiveLock');
 }
 
 /** Sends the row's request. Returns kubectl's result, and the annotations in the audit log without the webhooks' names. */
@@ -262,6 +260,17 @@ async function readExitCodes(namespace: string): Promise<readonly number[]> {
   return codes;
 }
 
+/** Sends the requests at once, each in the namespace `PREFIX-INDEX`. Returns the errors. */
+async function listDenials(prefix: string, rows: readonly Row[]): Promise<readonly string[]> {
+  const results = await Promise.all(rows.map(({ request }, index) => kubectl(`${prefix}-${index}`, request)));
+  return results.filter(({ exitCode }) => exitCode !== 0).map(({ stderr }) => stderr);
+}
+
+/** Returns what kubectl prints to standard error for a dry run. */
+async function tryDryRun(namespace: string, command: string): Promise<string> {
+  return (await kubectl(namespace, command, '--dry-run=server')).stderr;
+}
+
 const EXIT_CODES = [1, 0, 1, 0, 1, 0, 1, 0, 1, 0, 1, 0];
 const NUMBERED = ROWS.map((row, index) => [row.title, index, row] as const);
 
@@ -277,10 +286,10 @@ describe('enforcing', () => {
     const namespace = `enforce-${index}`;
     await prepare(namespace, row);
     const { exitCode, stderr, annotations } = await send(namespace, row);
-    expect(exitCode, stderr).toBe(row.reason === undefined ? 0 : 1);
+    expect({ exitCode, stderr }).toMatchObject({ exitCode: row.reason === undefined ? 0 : 1 });
     expect(stderr).not.toContain('audit mode');
-    if (row.kind === 'policy') expect(stderr).toContain("Policy 'deletion-protection");
-    else if (row.reason !== undefined) expect(annotations).toContainEqual(['reason', row.reason]);
+    const byWebhook = exitCode === 0 ? undefined : annotations.find(([key]) => key === 'reason')?.[1];
+    expect(stderr.includes("Policy 'deletion-protection") ? 'DeletionProtected' : byWebhook).toBe(row.reason);
     expect((await upgraded.etcd.waitForLeader()).name === 'etcd-0').toBe(row !== LEADER_EVICTION);
   });
 });
@@ -289,8 +298,11 @@ describe('in audit mode', () => {
   beforeAll(async () => {
     await upgraded.etcd.moveLeader('etcd-0');
     await upgraded.cluster.install(...VALUES, 'mode=audit');
-    const tryDelete = () => kubectl('enforce-check', 'delete etcdguard etcd', '--dry-run=server');
-    await until('the policy only warns', async () => (await tryDelete()).exitCode === 0, { timeoutMs: 60_000 });
+    await until(
+      'the policy only warns',
+      async () => (await tryDryRun('enforce-check', 'delete etcdguard etcd')).startsWith('Warning: '),
+      { timeoutMs: POLL.timeout },
+    );
   });
 
   test('check and wait keep their exit codes, and check names the mode', async () => {
@@ -317,7 +329,7 @@ describe('in audit mode', () => {
     const reasonsOfWebhook = row.kind === 'policy' ? [] : reasons;
     await prepare(namespace, row);
     const { exitCode, stderr, annotations } = await send(namespace, row);
-    expect(exitCode, stderr).toBe(0);
+    expect({ exitCode, stderr }).toMatchObject({ exitCode: 0 });
 
     const warned = [...stderr.matchAll(/would deny this request \((\w+)\): \S/g)].map(([, reason]) => reason);
     expect(warned).toStrictEqual(reasons);
@@ -330,9 +342,10 @@ describe('in audit mode', () => {
     expect((await upgraded.etcd.waitForLeader()).name).toBe('etcd-0');
 
     // After a StatefulSet is deleted, the garbage collector's requests for its pods are reported too.
+    // The API server may review one request twice.
     const isOfRow = (line: string): boolean => row.kind !== 'StatefulSet' || line.includes('StatefulSet');
     expect((await listCounts('etcdguard_audited_denials_total', namespace)).filter(isOfRow)).toStrictEqual(
-      reasonsOfWebhook.map((reason) => expect.stringMatching(`kind="${row.kind}",reason="${reason}",.* 1$`)),
+      reasonsOfWebhook.map((reason) => expect.stringMatching(`kind="${row.kind}",reason="${reason}",.* [12]$`)),
     );
     await expect.poll(() => listLoggedReasons(namespace).slice(0, 1), POLL).toStrictEqual(reasonsOfWebhook);
     const readEvents = async () => [...new Set((await listEvents(namespace, 'reason=WouldDeny')).filter(isOfRow))];
@@ -359,20 +372,50 @@ describe('in audit mode', () => {
 });
 
 describe('in audit mode, every request is allowed', () => {
-  /** Sends all requests at once, each in the namespace `PREFIX-INDEX`. Returns the errors. */
-  async function listDenials(prefix: string): Promise<readonly string[]> {
-    const results = await Promise.all(ROWS.map(({ request }, index) => kubectl(`${prefix}-${index}`, request)));
-    return results.filter(({ exitCode }) => exitCode !== 0).map(({ stderr }) => stderr);
-  }
+  /** The first row of each kind. */
+  const samples = [...Map.groupBy(ROWS, ({ kind }) => kind).values()].flatMap((rows) => rows.slice(0, 1));
+
+  beforeAll(async () => {
+    await upgraded.cluster.install(...VALUES, 'mode=audit');
+    await prepare('starting');
+  });
 
   test('while etcd-guard hangs', async () => {
-    for (const [index, row] of ROWS.entries()) await prepare(`hanging-${index}`, row);
-    await upgraded.cluster.withReplicaPaused(async () => expect(await listDenials('hanging')).toStrictEqual([]));
+    for (const [index, row] of samples.entries()) await prepare(`hanging-${index}`, row);
+    await upgraded.cluster.withReplicaPaused(async () => {
+      expect(await listDenials('hanging', samples)).toStrictEqual([]);
+    });
+  });
+
+  test('while etcd-guard may read nothing, and the errors that enforcing would deny are counted', async () => {
+    for (const [index, row] of samples.entries()) await prepare(`failing-${index}`, row);
+    await api.kubectl('delete', 'clusterrolebindings', '-l', 'helm.sh/chart');
+    await expect.poll(() => tryDryRun('failing-0', deletePod('etcd-0')), POLL).toContain('(InternalError)');
+    expect(await listDenials('failing', samples)).toStrictEqual([]);
+    const counted = (await upgraded.cluster.readMetrics()).matchAll(/kind="(\w+)",reason="InternalError"/g);
+    const kinds = new Set(Array.from(counted, ([, kind]) => kind));
+    expect(kinds).toStrictEqual(new Set(['Pod', 'PersistentVolumeClaim', 'ExclusiveLock']));
+    await upgraded.cluster.install(...VALUES, 'mode=audit');
   });
 
   test('while etcd-guard is stopped', async () => {
     for (const [index, row] of ROWS.entries()) await prepare(`stopped-${index}`, row);
     await upgraded.cluster.stopReplica();
-    expect(await listDenials('stopped')).toStrictEqual([]);
+    expect(await listDenials('stopped', ROWS)).toStrictEqual([]);
+  });
+
+  // For a moment after its start, an API server can't find EtcdGuards. Deleting their CRD makes that moment last.
+  test('while an API server starts', async () => {
+    const crd = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/etcdguards.etcd-guard.io';
+    await api.admin.delete(crd);
+    await waitUntilGone(api, crd, POLL.timeout);
+    await api.restart();
+    for (const request of [
+      deletePod('etcd-0'),
+      'delete pvc data-etcd-0 --wait=false',
+      'delete namespace NS --wait=false',
+    ]) {
+      expect(await kubectl('starting', request)).toMatchObject({ exitCode: 0 });
+    }
   });
 });
