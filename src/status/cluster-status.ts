@@ -1,4 +1,4 @@
-import { describeSeveralClusters } from '../decision/messages/several-clusters.ts';
+import { describeSeveralClusters, describeVolumesOfAnotherCluster } from '../decision/messages/several-clusters.ts';
 import { hasVotersWithoutPod, MAY_RUN_ELSEWHERE } from '../decision/messages/out-of-reach.ts';
 import { findSecretsAdvice } from '../decision/messages/rejected-credentials.ts';
 import { compareNames } from '../text/compare-names.ts';
@@ -104,7 +104,7 @@ export function formatHealthyVoters({ voters, healthyVoters }: DisplayedStatus):
 /** The members' answers in one round, and the pods that etcd-guard queried. */
 interface ObservedCluster extends RoundResult {
   readonly guard?: Guard;
-  readonly pods: readonly Pick<PodFacts, 'name' | 'dataAtRisk' | 'setup'>[];
+  readonly pods: readonly Pick<PodFacts, 'name' | 'dataAtRisk' | 'dataRecord' | 'setup'>[];
   /** The guard's selector in `kubectl get -l` syntax, if it has one. */
   readonly selector?: string | null;
   readonly placement?: Placement | undefined;
@@ -194,8 +194,7 @@ function buildConditions(
         }
       : {
           Reachable: buildReachableCondition(cluster),
-          Healthy: buildHealthyCondition(cluster.view),
-          Resilient: buildResilientCondition(cluster),
+          ...buildMemberConditions(cluster),
           Writable: buildWritableCondition(cluster.view),
         }),
   };
@@ -247,6 +246,7 @@ const SEVERITY_ORDER: readonly string[] = [
   'Reachable',
   'NoLeader',
   'LeaderUnclear',
+  'VolumesOfAnotherCluster',
   'ServiceFound',
   'Healthy',
   'Resilient',
@@ -317,6 +317,18 @@ function listPodsWithoutMember({ view: { members }, pods }: ObservedCluster): re
 function compareByPodName(a: ObservedMember, b: ObservedMember): number {
   const getName = ({ pod, name }: ObservedMember): string => pod ?? name ?? '';
   return compareNames(getName(a), getName(b));
+}
+
+/** Builds Healthy and Resilient. Neither is True beside the data of another cluster, which may be the real one. */
+function buildMemberConditions(cluster: ObservedCluster): Readonly<Record<'Healthy' | 'Resilient', ConditionState>> {
+  const Healthy = buildHealthyCondition(cluster.view);
+  const otherCluster = describeVolumesOfAnotherCluster(cluster.view, cluster);
+  if (otherCluster === null) return { Healthy, Resilient: buildResilientCondition(cluster) };
+  const condition = buildFalseCondition(
+    'VolumesOfAnotherCluster',
+    `${otherCluster.cause}. Next: ${otherCluster.advice}`,
+  );
+  return { Healthy: Healthy.status === 'True' ? condition : Healthy, Resilient: condition };
 }
 
 function buildResilientCondition({ view, pods, placement }: ObservedCluster): ConditionState {

@@ -168,10 +168,16 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'No quorum of voters agrees on a leader, as during an election.',
     'If this persists, check the members that the message names.',
   ],
+  VolumesOfAnotherCluster: [
+    'the cluster that responds may be empty',
+    'One etcd cluster has a quorum, but the volumes of some pods hold the data of another cluster, which has no quorum. This happens when a member starts without its data and bootstraps a new cluster. The other columns describe only the cluster with the quorum.',
+    `Before you add or replace a member, check which cluster has your data: ${formatRepairLink('a-member-has-founded-its-own-cluster')}.`,
+    'If you restored or recreated the cluster on purpose, replace the members that the message names.',
+  ],
   ServiceMissing: [
     'clients may fail, and a member that restarts may not rejoin',
     'The headless Service that gives the pods their DNS names does not exist: the serviceName of their StatefulSet, or their spec.subdomain. Open connections keep working, and etcd-guard connects to the members by IP address, so the other columns may look healthy.',
-    'Apply the manifests of this etcd cluster again. After a failed `helm uninstall`: `helm rollback RELEASE REVISION -n NS`, with the last revision of `helm history RELEASE -n NS`.',
+    'Apply the manifests of this etcd cluster again. After a failed `helm uninstall`, recreate all objects of the release: `helm rollback RELEASE REVISION -n NS`, with the last revision of `helm history RELEASE -n NS`.',
     'If this cluster has never had that Service, create it with `clusterIP: None` and the selector of the pods.',
   ],
   NotAllVotersHealthy: [
@@ -317,7 +323,7 @@ export const READINESS_GATE_REASONS: Explanations = {
     "The pod's member responds, but is not in the member list. It was removed, was never added, or has the data of another cluster.",
     'Compare the id in the message with `etcdctl member list`.',
     'If the member was removed on purpose, there is one pod too many: scale the StatefulSet down.',
-    'Otherwise add the member again (`etcdctl member add`), and start it with an empty data directory.',
+    'Otherwise check first that the other members have your data. Then move the data directory of this member aside, add the member again (`etcdctl member add`), and start it.',
   ],
   NoAnswer: [
     READINESS_UNCHANGED,
