@@ -1,6 +1,6 @@
 import { defineConfig } from 'vitest/config';
 import { SEED } from './test/fakes/seed.ts';
-import { LongestFirst } from './test/harness/longest-first.ts';
+import { LongestFirst } from './test/harness/runner/longest-first.ts';
 import {
   leaveOutIncomplete,
   NEEDS_OF_MAIN_JOB,
@@ -8,7 +8,7 @@ import {
   listNeeds,
   onOldestKubernetes,
   POSTPONED,
-} from './test/harness/parts.ts';
+} from './test/harness/runner/parts.ts';
 
 // Workers inherit the number, so that the printed seed repeats the whole run.
 if (process.env['FUZZ_SEED'] === 'random') process.stderr.write(`FUZZ_SEED=${SEED}\n`);
@@ -35,10 +35,10 @@ const SEEDED = { setupFiles: ['test/fakes/seeded-properties.ts'] };
 /** Settings for integration, e2e and oldest, whose tests mostly wait for real processes. */
 const PROCESSES = {
   exclude: [...POSTPONED],
-  globalSetup: ['test/harness/built-program.ts'],
+  globalSetup: ['test/harness/runner/built-program.ts'],
   // Loading the harness anew takes seconds of processor time for each file.
   isolate: false,
-  setupFiles: ['test/harness/between-files.ts', 'test/harness/explain-failures.ts'],
+  setupFiles: ['test/harness/runner/between-files.ts', 'test/harness/runner/explain-failures.ts'],
   // More workers would overload the processors and cause etcd elections that no test expects.
   maxWorkers: 4,
   sequence: { groupOrder: 1 },

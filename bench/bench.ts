@@ -1,4 +1,4 @@
-import { buildProgram } from '../test/harness/built-program.ts';
+import { buildProgram } from '../test/harness/runner/built-program.ts';
 import type { Options } from './options.ts';
 import type { Processors } from './placement.ts';
 import { ETCD_TIMES, setStage, SHOTS, type Stage } from './stage.ts';

@@ -1,6 +1,6 @@
-import { PROTECTED } from '../test/harness/admission-webhook.ts';
-import type { EtcdCluster } from '../test/harness/etcd-cluster.ts';
-import type { KubeApiserver } from '../test/harness/kube-apiserver.ts';
+import { PROTECTED } from '../test/harness/guard/admission-webhook.ts';
+import type { EtcdCluster } from '../test/harness/etcd/etcd-cluster.ts';
+import type { KubeApiserver } from '../test/harness/kubernetes/kube-apiserver.ts';
 import { guardDocument, getNamespace } from './guard-documents.ts';
 import { podManifest, runningStatus } from './pods.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { KubeApiserver } from '../test/harness/kube-apiserver.ts';
-import { until } from '../test/harness/until.ts';
+import type { KubeApiserver } from '../test/harness/kubernetes/kube-apiserver.ts';
+import { until } from '../test/harness/processes/until.ts';
 
 /** A replica of the guard, by the address (host:port) of its metrics. */
 interface HasMetrics {

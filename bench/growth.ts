@@ -3,7 +3,7 @@ import type { Bench } from './bench.ts';
 import type { Figures } from './docs/results.ts';
 import type { Guard } from './guard.ts';
 import { getNamespace } from './guard-documents.ts';
-import { until } from '../test/harness/until.ts';
+import { until } from '../test/harness/processes/until.ts';
 import { readProcessorMs, readResidentMiB } from './process-figures.ts';
 import { atMost, formatMiB, formatMicroseconds, formatMs, type Row, type Table } from './result.ts';
 import { deletionReview } from './reviews.ts';

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { EtcdCluster } from '../test/harness/etcd-cluster.ts';
+import type { EtcdCluster } from '../test/harness/etcd/etcd-cluster.ts';
 
 /** The namespace of the guard of that number: the first is alone in `default`. */
 export function getNamespace(index: number): string {

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { z } from 'zod';
-import { forgetProcess, reapProcess } from '../test/harness/reaper.ts';
+import { forgetProcess, reapProcess } from '../test/harness/processes/reaper.ts';
 
 /** How a guard is started. */
 export interface GuardOptions {

@@ -3,7 +3,7 @@ import { cpus } from 'node:os';
 import { dirname, join } from 'node:path';
 import { inspect } from 'node:util';
 import { z } from 'zod';
-import { requireBinary } from '../test/harness/require-binary.ts';
+import { requireBinary } from '../test/harness/programs/require-binary.ts';
 import { Bench } from './bench.ts';
 import { readEtcdVersion } from './clients/newest-etcd.ts';
 import { formatMarkdown, updateDocs } from './docs/pages.ts';

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { CertificateAuthority } from '../test/harness/certificates.ts';
-import { readContainerEnvironment } from '../test/harness/container-environment.ts';
-import { startEtcdCluster, type EtcdCluster } from '../test/harness/etcd-cluster.ts';
-import { createTemporaryDirectory } from '../test/harness/reaper.ts';
+import { CertificateAuthority } from '../test/harness/network/certificates.ts';
+import { readContainerEnvironment } from '../test/harness/processes/container-environment.ts';
+import { startEtcdCluster, type EtcdCluster } from '../test/harness/etcd/etcd-cluster.ts';
+import { createTemporaryDirectory } from '../test/harness/processes/reaper.ts';
 import { Child, type ChildOptions } from './child.ts';
 import type { Target } from './connection.ts';
 import { Guard, type GuardOptions } from './guard.ts';

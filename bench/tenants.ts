@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
-import type { CertificateFiles } from '../test/harness/certificates.ts';
-import { startEtcdCluster, type EtcdCluster } from '../test/harness/etcd-cluster.ts';
-import type { KubeClient, KubeObject } from '../test/harness/kube-client.ts';
-import { findFreePort } from '../test/harness/loopback.ts';
+import type { CertificateFiles } from '../test/harness/network/certificates.ts';
+import { startEtcdCluster, type EtcdCluster } from '../test/harness/etcd/etcd-cluster.ts';
+import type { KubeClient, KubeObject } from '../test/harness/kubernetes/kube-client.ts';
+import { findFreePort } from '../test/harness/network/loopback.ts';
 
 const HOSTS = ['127.0.0.231', '127.0.0.232', '127.0.0.233'];
 const CONCURRENCY = 8;

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { readCpuRequestMillicores } from '../../test/harness/container-environment.ts';
-import { starveProcess } from '../../test/harness/starved-process.ts';
+import { readCpuRequestMillicores } from '../../test/harness/processes/container-environment.ts';
+import { starveProcess } from '../../test/harness/processes/starved-process.ts';
 import { countCalls, resumeBackgroundWork, stopBackgroundWork, sumMetric } from '../counters.ts';
 import { readProcessorMs } from '../process-figures.ts';
 import { atMost, formatMs, noTarget, none, type PartResult } from '../result.ts';

@@ -4,13 +4,13 @@ import {
   FAIL_FOR_ETCD,
   installChart,
   startChartReplica,
-} from '../../test/harness/auto-protected.ts';
-import { startEtcdCluster, type EtcdCluster } from '../../test/harness/etcd-cluster.ts';
-import { GUARD_USER } from '../../test/harness/guarded-cluster.ts';
-import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
-import { findFreePort } from '../../test/harness/loopback.ts';
-import { startServiceNetwork, type ServiceNetwork } from '../../test/harness/service-network.ts';
-import { until } from '../../test/harness/until.ts';
+} from '../../test/harness/installations/auto-protected.ts';
+import { startEtcdCluster, type EtcdCluster } from '../../test/harness/etcd/etcd-cluster.ts';
+import { GUARD_USER } from '../../test/harness/installations/guarded-cluster.ts';
+import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
+import { findFreePort } from '../../test/harness/network/loopback.ts';
+import { startServiceNetwork, type ServiceNetwork } from '../../test/harness/network/service-network.ts';
+import { until } from '../../test/harness/processes/until.ts';
 import { readImageLimits } from '../stage.ts';
 import { createEtcd } from '../tenants.ts';
 

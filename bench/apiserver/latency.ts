@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { KubeError, type KubeClient } from '../../test/harness/kube-client.ts';
+import { KubeError, type KubeClient } from '../../test/harness/kubernetes/kube-client.ts';
 import type { Bench } from '../bench.ts';
 import type { Figures } from '../docs/results.ts';
 import { atMost, formatMs, noTarget, type PartResult } from '../result.ts';

@@ -1,5 +1,5 @@
 import { toRecord } from '../../src/text/json.ts';
-import type { KubeClient, KubeObject } from '../../test/harness/kube-client.ts';
+import type { KubeClient, KubeObject } from '../../test/harness/kubernetes/kube-client.ts';
 import { createOtherPod } from '../tenants.ts';
 
 /** A pod that is deleted or evicted again and again. Nothing runs it. */

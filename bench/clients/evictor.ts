@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { connect, type ClientHttp2Session } from 'node:http2';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import type { KubeApiserver } from '../../test/harness/kube-apiserver.ts';
+import type { KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
 
 const EVICTED = 201;
 /** Of a budget or the guard, of a webhook that fails closed and has not answered, and of the API server's timeout. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeLoss } from '../../test/harness/lost-node.ts';
-import { requireStallableDisk } from '../../test/harness/stalled-disk.ts';
+import type { NodeLoss } from '../../test/harness/kubernetes/lost-node.ts';
+import { requireStallableDisk } from '../../test/harness/processes/stalled-disk.ts';
 import { PODS } from './manifests.ts';
 import type { Scenario } from './scenarios.ts';
 import type { Etcd, Layout } from './world.ts';

@@ -1,4 +1,4 @@
-import { claim } from '../../test/harness/etcd-pods.ts';
+import { claim } from '../../test/harness/workloads/etcd-pods.ts';
 
 /** What protects an etcd. */
 export const SETTINGS = ['no protection', 'PodDisruptionBudget', 'etcd-guard'] as const;

@@ -2,11 +2,11 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
-import { etcdEnvironment } from '../../test/harness/etcd-cluster.ts';
-import type { RunningPod } from '../../test/harness/kubelet.ts';
-import { ManagedProcess } from '../../test/harness/managed-process.ts';
-import { stallDisk, type StalledDisk } from '../../test/harness/stalled-disk.ts';
-import { until } from '../../test/harness/until.ts';
+import { etcdEnvironment } from '../../test/harness/etcd/etcd-cluster.ts';
+import type { RunningPod } from '../../test/harness/kubernetes/kubelet.ts';
+import { ManagedProcess } from '../../test/harness/processes/managed-process.ts';
+import { stallDisk, type StalledDisk } from '../../test/harness/processes/stalled-disk.ts';
+import { until } from '../../test/harness/processes/until.ts';
 import { callEtcd } from './gateway.ts';
 import { PODS } from './manifests.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KubeError, type KubeClient, type KubeObject } from '../../test/harness/kube-client.ts';
-import { until } from '../../test/harness/until.ts';
+import { KubeError, type KubeClient, type KubeObject } from '../../test/harness/kubernetes/kube-client.ts';
+import { until } from '../../test/harness/processes/until.ts';
 import { CONTAINER, PODS, type Setting } from './manifests.ts';
 
 const RETRY_MS = 500;

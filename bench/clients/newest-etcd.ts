@@ -1,6 +1,6 @@
 import { execa } from 'execa';
 import { join } from 'node:path';
-import { requireBinary } from '../../test/harness/require-binary.ts';
+import { requireBinary } from '../../test/harness/programs/require-binary.ts';
 
 const SCRIPTS = join(import.meta.dirname, '../../scripts');
 

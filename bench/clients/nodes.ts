@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { KubeApiserver } from '../../test/harness/kube-apiserver.ts';
-import type { KubeObject } from '../../test/harness/kube-client.ts';
-import { startKubelet, type Kubelet, type KubeletOptions } from '../../test/harness/kubelet.ts';
-import type { Heartbeats, LostNode, NodeLoss } from '../../test/harness/lost-node.ts';
+import type { KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
+import type { KubeObject } from '../../test/harness/kubernetes/kube-client.ts';
+import { startKubelet, type Kubelet, type KubeletOptions } from '../../test/harness/kubernetes/kubelet.ts';
+import type { Heartbeats, LostNode, NodeLoss } from '../../test/harness/kubernetes/lost-node.ts';
 import { Evictor } from './evictor.ts';
 
 const RETRY_MS = 100;

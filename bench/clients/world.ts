@@ -5,23 +5,23 @@ import {
   FAIL_FOR_ETCD,
   installChart,
   startChartReplica,
-} from '../../test/harness/auto-protected.ts';
-import { CLAIM_PROTECTION, getClaimName } from '../../test/harness/claims.ts';
-import { GUARD_USER } from '../../test/harness/guarded-cluster.ts';
-import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
-import type { KubeObject } from '../../test/harness/kube-client.ts';
-import type { RunningPod } from '../../test/harness/kubelet.ts';
-import { findFreePort } from '../../test/harness/loopback.ts';
+} from '../../test/harness/installations/auto-protected.ts';
+import { CLAIM_PROTECTION, getClaimName } from '../../test/harness/kubernetes/claims.ts';
+import { GUARD_USER } from '../../test/harness/installations/guarded-cluster.ts';
+import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
+import type { KubeObject } from '../../test/harness/kubernetes/kube-client.ts';
+import type { RunningPod } from '../../test/harness/kubernetes/kubelet.ts';
+import { findFreePort } from '../../test/harness/network/loopback.ts';
 import {
   buildTolerationArgs,
   Heartbeats,
   NODE_CONTROLLER_ARGS,
   NODE_CONTROLLERS,
-} from '../../test/harness/lost-node.ts';
-import { requirePlatform } from '../../test/harness/platform.ts';
-import { createTemporaryDirectory } from '../../test/harness/reaper.ts';
-import { startServiceNetwork } from '../../test/harness/service-network.ts';
-import { starveProcess } from '../../test/harness/starved-process.ts';
+} from '../../test/harness/kubernetes/lost-node.ts';
+import { requirePlatform } from '../../test/harness/programs/platform.ts';
+import { createTemporaryDirectory } from '../../test/harness/processes/reaper.ts';
+import { startServiceNetwork } from '../../test/harness/network/service-network.ts';
+import { starveProcess } from '../../test/harness/processes/starved-process.ts';
 import { readImageLimits } from '../stage.ts';
 import { Control } from './control.ts';
 import { buildManifests, OPT_OUT, PODS, type Setting } from './manifests.ts';

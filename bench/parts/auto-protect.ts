@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { installChart, startChartReplica } from '../../test/harness/auto-protected.ts';
-import { readMemoryLimitMiB } from '../../test/harness/container-environment.ts';
-import type { EtcdCluster } from '../../test/harness/etcd-cluster.ts';
-import { GUARD_USER } from '../../test/harness/guarded-cluster.ts';
-import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
-import { startServiceNetwork } from '../../test/harness/service-network.ts';
-import { until } from '../../test/harness/until.ts';
+import { installChart, startChartReplica } from '../../test/harness/installations/auto-protected.ts';
+import { readMemoryLimitMiB } from '../../test/harness/processes/container-environment.ts';
+import type { EtcdCluster } from '../../test/harness/etcd/etcd-cluster.ts';
+import { GUARD_USER } from '../../test/harness/installations/guarded-cluster.ts';
+import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
+import { startServiceNetwork } from '../../test/harness/network/service-network.ts';
+import { until } from '../../test/harness/processes/until.ts';
 import type { Bench } from '../bench.ts';
 import { countCalls, stopBackgroundWork, sumMetric } from '../counters.ts';
 import { readPeakResidentMiB } from '../process-figures.ts';

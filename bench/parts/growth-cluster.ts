@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { GUARD_USER, install } from '../../test/harness/guarded-cluster.ts';
-import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
+import { GUARD_USER, install } from '../../test/harness/installations/guarded-cluster.ts';
+import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
 import type { Bench } from '../bench.ts';
 import { makeGuards } from '../cluster-guards.ts';
 import { grow, buildGrowthFigures, buildGrowthRows, buildGrowthTables, type Growth } from '../growth.ts';

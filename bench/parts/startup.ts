@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { createTemporaryDirectory } from '../../test/harness/reaper.ts';
+import { createTemporaryDirectory } from '../../test/harness/processes/reaper.ts';
 import type { Bench } from '../bench.ts';
 import { Guard, type GuardOptions } from '../guard.ts';
 import { none, noTarget, type PartResult } from '../result.ts';

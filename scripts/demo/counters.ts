@@ -1,4 +1,4 @@
-import type { Prometheus } from '../../test/harness/prometheus.ts';
+import type { Prometheus } from '../../test/harness/programs/prometheus.ts';
 import type { Guard, MetricSample } from './guard.ts';
 import { printChapter, check, printOutput, printRemark, request } from './narration.ts';
 import type { Shell } from './shell.ts';

@@ -1,8 +1,8 @@
-import { getClaimName, CLAIMS } from '../../test/harness/claims.ts';
-import type { EtcdCluster } from '../../test/harness/etcd-cluster.ts';
-import type { KubeApiserver } from '../../test/harness/kube-apiserver.ts';
-import { hasAdmissionPolicies } from '../../test/harness/server-abilities.ts';
-import { until } from '../../test/harness/until.ts';
+import { getClaimName, CLAIMS } from '../../test/harness/kubernetes/claims.ts';
+import type { EtcdCluster } from '../../test/harness/etcd/etcd-cluster.ts';
+import type { KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
+import { hasAdmissionPolicies } from '../../test/harness/kubernetes/server-abilities.ts';
+import { until } from '../../test/harness/processes/until.ts';
 import { printChapter, check, printRemark } from './narration.ts';
 import type { Command, Shell } from './shell.ts';
 

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { findFreePort } from '../../test/harness/loopback.ts';
+import { findFreePort } from '../../test/harness/network/loopback.ts';
 
 /** One address for all replicas, as a Service is: each connection goes to the next of them. */
 export class Front {

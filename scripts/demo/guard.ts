@@ -1,8 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
-import { CertificateAuthority } from '../../test/harness/certificates.ts';
-import { ManagedProcess } from '../../test/harness/managed-process.ts';
-import { until } from '../../test/harness/until.ts';
+import { CertificateAuthority } from '../../test/harness/network/certificates.ts';
+import { ManagedProcess } from '../../test/harness/processes/managed-process.ts';
+import { until } from '../../test/harness/processes/until.ts';
 import { Front } from './front.ts';
 import { check } from './narration.ts';
 

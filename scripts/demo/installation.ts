@@ -3,9 +3,9 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stringify } from 'yaml';
 import { z } from 'zod';
-import { PROTECTED } from '../../test/harness/admission-webhook.ts';
-import type { KubeApiserver } from '../../test/harness/kube-apiserver.ts';
-import { hasAdmissionPolicies, hasCel } from '../../test/harness/server-abilities.ts';
+import { PROTECTED } from '../../test/harness/guard/admission-webhook.ts';
+import type { KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
+import { hasAdmissionPolicies, hasCel } from '../../test/harness/kubernetes/server-abilities.ts';
 import type { Guard } from './guard.ts';
 
 const DEPLOY = fileURLToPath(new URL('../../deploy/', import.meta.url));

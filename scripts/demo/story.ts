@@ -1,5 +1,5 @@
-import type { EtcdCluster } from '../../test/harness/etcd-cluster.ts';
-import { until } from '../../test/harness/until.ts';
+import type { EtcdCluster } from '../../test/harness/etcd/etcd-cluster.ts';
+import { until } from '../../test/harness/processes/until.ts';
 import { printChapter, check, printCommand, printRemark } from './narration.ts';
 import type { Attempt, Stage } from './stage.ts';
 

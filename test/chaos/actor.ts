@@ -1,5 +1,5 @@
-import { getClaimName, CLAIMS } from '../harness/claims.ts';
-import { KubeError, type KubeClient } from '../harness/kube-client.ts';
+import { getClaimName, CLAIMS } from '../harness/kubernetes/claims.ts';
+import { KubeError, type KubeClient } from '../harness/kubernetes/kube-client.ts';
 import type { Dice } from './dice.ts';
 import { now, type History } from './history.ts';
 import { NAMESPACE, type Pods } from './pods.ts';

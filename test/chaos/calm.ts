@@ -1,4 +1,4 @@
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 import type { Actor } from './actor.ts';
 import { now, type History } from './history.ts';
 import type { World } from './world.ts';

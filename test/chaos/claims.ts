@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { bindClaim, getClaimName, CLAIMS } from '../harness/claims.ts';
-import { claim } from '../harness/etcd-pods.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import type { KubeObject } from '../harness/kube-client.ts';
+import { bindClaim, getClaimName, CLAIMS } from '../harness/kubernetes/claims.ts';
+import { claim } from '../harness/workloads/etcd-pods.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import type { KubeObject } from '../harness/kubernetes/kube-client.ts';
 import type { History } from './history.ts';
 
 /** The claims that members keep their data on, made as a StatefulSet makes them. */

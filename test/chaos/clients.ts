@@ -1,7 +1,7 @@
 import { Etcd3 } from 'etcd3';
 import { execa } from 'execa';
 import { buildClientOptions } from '../../src/etcd/session.ts';
-import { requireBinary } from '../harness/require-binary.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
 import type { Dice } from './dice.ts';
 import type { History } from './history.ts';
 import type { Member } from './member.ts';

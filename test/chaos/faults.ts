@@ -1,4 +1,4 @@
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import type { Actor } from './actor.ts';
 import { etcdctl } from './clients.ts';
 import type { History } from './history.ts';

@@ -1,8 +1,8 @@
 import { execa } from 'execa';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ManagedProcess } from '../harness/managed-process.ts';
-import { requireBinary } from '../harness/require-binary.ts';
+import { ManagedProcess } from '../harness/processes/managed-process.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
 import type { History } from './history.ts';
 import type { Place } from './network.ts';
 import { parseBelief, Tail } from './raft-log.ts';

@@ -1,5 +1,5 @@
-import { addMember, readMemberList, removeMember, type Etcdctl } from '../harness/member-list.ts';
-import { until } from '../harness/until.ts';
+import { addMember, readMemberList, removeMember, type Etcdctl } from '../harness/etcd/member-list.ts';
+import { until } from '../harness/processes/until.ts';
 import { etcdctl, type EtcdClients } from './clients.ts';
 import type { History } from './history.ts';
 import type { Member } from './member.ts';

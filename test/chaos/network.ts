@@ -1,6 +1,6 @@
 import { execa } from 'execa';
 import { join } from 'node:path';
-import { ManagedProcess } from '../harness/managed-process.ts';
+import { ManagedProcess } from '../harness/processes/managed-process.ts';
 import type { CutFrom } from './schedule.ts';
 
 /** A network and a disk for each member, or none: loopback addresses and plain directories. */

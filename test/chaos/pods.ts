@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { getClaimName, onClaims } from '../harness/claims.ts';
-import { etcdPod } from '../harness/etcd-pods.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { KubeError, type KubeObject } from '../harness/kube-client.ts';
-import { startKubelet, type Kubelet, type KubeletOptions } from '../harness/kubelet.ts';
+import { getClaimName, onClaims } from '../harness/kubernetes/claims.ts';
+import { etcdPod } from '../harness/workloads/etcd-pods.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { KubeError, type KubeObject } from '../harness/kubernetes/kube-client.ts';
+import { startKubelet, type Kubelet, type KubeletOptions } from '../harness/kubernetes/kubelet.ts';
 import type { Claims } from './claims.ts';
 import type { History } from './history.ts';
 import type { Member } from './member.ts';

@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { startGuard, type GuardProcess } from '../harness/guard-process.ts';
+import { startGuard, type GuardProcess } from '../harness/guard/guard-process.ts';
 import type { History } from './history.ts';
 
 /** Replicas of the built program, each with its own clock. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { formatHelp } from '../../src/cli/help.ts';
 import { COMMANDS, type Option } from '../../src/cli/options.ts';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 
 describe.each([...COMMANDS])('help of %s', (name, { options }) => {
   const text = formatHelp(name);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { status } from '../../src/cli/status/status.ts';
 import { wait } from '../../src/cli/wait/wait.ts';
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 import {
   answer,
   answerWith,

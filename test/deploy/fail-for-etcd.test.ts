@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { NOT_HEALING, WAITS_FOR_GUARD } from '../../src/kubernetes/guards/protection.ts';
-import { matchConditions, type MatchCondition } from '../harness/match-conditions.ts';
+import { matchConditions, type MatchCondition } from '../harness/guard/match-conditions.ts';
 import { DEPLOY } from './manifests.ts';
 
 // test/e2e/late-guard.test.ts has what a real API server makes of these conditions.

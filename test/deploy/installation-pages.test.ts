@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { readOffSwitch, readPage, readUpgradeBlocks } from '../harness/installation-pages.ts';
+import { readOffSwitch, readPage, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
 import { listKustomizations, readOwnObjects, ROOT } from './manifests.ts';
 
 describe('the off switch', () => {

@@ -8,8 +8,8 @@ import packageJson from '../../package.json' with { type: 'json' };
 import { PATHS } from '../../src/webhook/admission/review-handler.ts';
 import { parseWebhookScope, findNamespaceGap } from '../../src/kubernetes/guards/protection.ts';
 import { parseConfig } from '../../src/cli/options.ts';
-import { PROTECTED, webhookConfiguration, WEBHOOK } from '../harness/admission-webhook.ts';
-import { readContainerEnvironment } from '../harness/container-environment.ts';
+import { PROTECTED, webhookConfiguration, WEBHOOK } from '../harness/guard/admission-webhook.ts';
+import { readContainerEnvironment } from '../harness/processes/container-environment.ts';
 import { deployFiles, readKustomization, listKustomizations, findOnly, readOwnObjects, ROOT } from './manifests.ts';
 import { parseBytes, workload } from './pods.ts';
 

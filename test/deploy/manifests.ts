@@ -5,7 +5,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import { parseDocuments } from '../../scripts/chart/documents.ts';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 
 /** The repository's own folder. */
 export const ROOT = resolve(import.meta.dirname, '../..');

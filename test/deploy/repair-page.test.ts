@@ -1,6 +1,6 @@
 // scripts/e2e-repairs.sh and test/nodes run the blocks of docs/repair.md on a whole cluster. These tests need no cluster.
 import { expect, test } from 'vitest';
-import { readPage } from '../harness/installation-pages.ts';
+import { readPage } from '../harness/docs/installation-pages.ts';
 
 const BLOCKS = [...readPage('docs/repair.md').matchAll(/^( *)```(?:sh )?(\w*)\n(.+?)\n\1```$/gms)]
   .map(([, , name, commands = '']) => ({ name, commands }))

@@ -5,7 +5,7 @@ import { parseAllDocuments } from 'yaml';
 import { z } from 'zod';
 import { ROLE_LABEL } from '../../src/status/role-labels.ts';
 import { CONTROLLERS } from '../../src/decision/callers.ts';
-import { PROTECTED } from '../harness/admission-webhook.ts';
+import { PROTECTED } from '../harness/guard/admission-webhook.ts';
 
 const WEBHOOK = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
 const FLOOR = `${WEBHOOK}components/role-floor/`;

@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import type { Manifest } from './manifests.ts';
 
 interface Schema {

@@ -1,6 +1,6 @@
 // scripts/lib/tutorial.sh runs the blocks of docs/tutorial.md on a whole cluster. These tests need no cluster.
 import { expect, test } from 'vitest';
-import { readPage } from '../harness/installation-pages.ts';
+import { readPage } from '../harness/docs/installation-pages.ts';
 
 const BLOCKS = Array.from(
   readPage('docs/tutorial.md').matchAll(/^```sh ?(\w*)\n(.*?)\n```$/gms),

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { parseConfig } from '../../src/cli/options.ts';
 import { findOnly, renderTogether, type Manifest } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { findCurrentKubectl } from '../harness/current-kubectl.ts';
+import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 
 const kubectl = await findCurrentKubectl();
 const COMPONENTS = ['monitoring', 'client-certificate', 'metrics-auth'];

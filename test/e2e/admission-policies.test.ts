@@ -3,15 +3,19 @@ import { delimiter, dirname } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../src/decision/rules/break-glass.ts';
 import { findOnly, renderTogether, type Manifest } from '../deploy/manifests.ts';
-import { PROTECTED } from '../harness/admission-webhook.ts';
-import { findCurrentKubectl } from '../harness/current-kubectl.ts';
-import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { waitUntilGone } from '../harness/gone.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import type { KubeClient } from '../harness/kube-client.ts';
-import { requireBinary } from '../harness/require-binary.ts';
-import { readEvictionVersion, hasAdmissionPolicies, hasMatchConditions } from '../harness/server-abilities.ts';
-import { until } from '../harness/until.ts';
+import { PROTECTED } from '../harness/guard/admission-webhook.ts';
+import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
+import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
+import { waitUntilGone } from '../harness/kubernetes/gone.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
+import {
+  readEvictionVersion,
+  hasAdmissionPolicies,
+  hasMatchConditions,
+} from '../harness/kubernetes/server-abilities.ts';
+import { until } from '../harness/processes/until.ts';
 
 const COLLECTOR = 'system:serviceaccount:kube-system:pod-garbage-collector';
 const TAINTS = 'system:serviceaccount:kube-system:node-controller';

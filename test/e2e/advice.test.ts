@@ -2,15 +2,15 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { DEPLOY, parseObjects } from '../deploy/manifests.ts';
-import { CertificateAuthority } from '../harness/certificates.ts';
-import { raiseAlarm } from '../harness/etcd-alarms.ts';
-import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { GuardedCluster } from '../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { requireBinary } from '../harness/require-binary.ts';
-import { RunbookShell } from '../harness/runbook-shell.ts';
-import { StatefulEtcd } from '../harness/stateful-etcd.ts';
-import { until } from '../harness/until.ts';
+import { CertificateAuthority } from '../harness/network/certificates.ts';
+import { raiseAlarm } from '../harness/etcd/etcd-alarms.ts';
+import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
+import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
+import { RunbookShell } from '../harness/docs/runbook-shell.ts';
+import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
+import { until } from '../harness/processes/until.ts';
 
 const RUNBOOKS = new URL('../../docs/runbooks/', import.meta.url);
 

@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { getField, toRecord } from '../../src/text/json.ts';
-import { DELETION_PROTECTION } from '../harness/auto-protected.ts';
-import { runCommand } from '../harness/command-line.ts';
-import { LATEST_RELEASE } from '../harness/earlier-program.ts';
-import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { waitUntilGone } from '../harness/gone.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { until } from '../harness/until.ts';
-import { UpgradedCluster } from '../harness/upgraded-cluster.ts';
+import { DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
+import { runCommand } from '../harness/guard/command-line.ts';
+import { LATEST_RELEASE } from '../harness/programs/earlier-program.ts';
+import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
+import { waitUntilGone } from '../harness/kubernetes/gone.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { until } from '../harness/processes/until.ts';
+import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 
 // One table of requests runs against the recommended installation: enforcing, in audit mode, and in audit mode while
 // etcd-guard is stopped. Each request gets a new namespace, whose pods point to one real etcd that etcd-0 leads.

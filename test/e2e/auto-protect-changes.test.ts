@@ -1,18 +1,18 @@
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { AutoProtected, DELETION_PROTECTION } from '../harness/auto-protected.ts';
+import { AutoProtected, DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
 import {
   LASTING_LEADER,
   startEtcdCluster,
   type EtcdCluster,
   type EtcdClusterOptions,
-} from '../harness/etcd-cluster.ts';
-import { GUARD_USER } from '../harness/guarded-cluster.ts';
-import type { KubeClient } from '../harness/kube-client.ts';
-import { runProgram } from '../harness/command-line.ts';
-import { startLabellingWebhook } from '../harness/labelling-webhook.ts';
-import { findFreePort } from '../harness/loopback.ts';
+} from '../harness/etcd/etcd-cluster.ts';
+import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
+import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
+import { runProgram } from '../harness/guard/command-line.ts';
+import { startLabellingWebhook } from '../harness/kubernetes/labelling-webhook.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
 
 const PROTECT = 'etcd-guard.io/protect';
 const POLL = { timeout: 60_000, interval: 200 };

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { ROOT } from '../deploy/manifests.ts';
-import { AutoProtected } from '../harness/auto-protected.ts';
-import { ChartRelease } from '../harness/chart-release.ts';
-import { etcdEnvironment } from '../harness/etcd-cluster.ts';
-import { findLoginEtcd } from '../harness/login-etcd.ts';
-import { requireBinary } from '../harness/require-binary.ts';
-import { until } from '../harness/until.ts';
+import { AutoProtected } from '../harness/installations/auto-protected.ts';
+import { ChartRelease } from '../harness/installations/chart-release.ts';
+import { etcdEnvironment } from '../harness/etcd/etcd-cluster.ts';
+import { findLoginEtcd } from '../harness/programs/login-etcd.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
+import { until } from '../harness/processes/until.ts';
 
 // What auto-protect makes of everyday Helm operations, with the real StatefulSet controller and real etcd.
 

@@ -1,18 +1,18 @@
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
-import { bindClaim, CLAIMS } from '../harness/claims.ts';
-import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
-import { etcdPod, waitUntilReady } from '../harness/etcd-pods.ts';
-import { objectDeleteReview } from '../harness/guard-process.ts';
-import { GuardedCluster } from '../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { startKubelet, type KubeletOptions } from '../harness/kubelet.ts';
-import { findFreePort, startResettingListener } from '../harness/loopback.ts';
-import { ManagedProcess } from '../harness/managed-process.ts';
-import { allocateAddresses, createCommandRunner } from '../harness/pod-processes.ts';
-import { requireBinary } from '../harness/require-binary.ts';
-import { StatefulEtcd, statefulSet } from '../harness/stateful-etcd.ts';
-import { until } from '../harness/until.ts';
+import { bindClaim, CLAIMS } from '../harness/kubernetes/claims.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { etcdPod, waitUntilReady } from '../harness/workloads/etcd-pods.ts';
+import { objectDeleteReview } from '../harness/guard/guard-process.ts';
+import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { startKubelet, type KubeletOptions } from '../harness/kubernetes/kubelet.ts';
+import { findFreePort, startResettingListener } from '../harness/network/loopback.ts';
+import { ManagedProcess } from '../harness/processes/managed-process.ts';
+import { allocateAddresses, createCommandRunner } from '../harness/kubernetes/pod-processes.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
+import { StatefulEtcd, statefulSet } from '../harness/workloads/stateful-etcd.ts';
+import { until } from '../harness/processes/until.ts';
 
 // Messages name the real cause, and give advice that fits it. Here real processes and connections produce the causes.
 

@@ -11,16 +11,16 @@ import { fileURLToPath } from 'node:url';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts';
-import { CertificateAuthority } from '../harness/certificates.ts';
-import { deleteReview, startGuard, type GuardProcess } from '../harness/guard-process.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { findFreePort, startRoundRobin, type Listener } from '../harness/loopback.ts';
-import { ManagedProcess } from '../harness/managed-process.ts';
-import { testOnce } from '../harness/once.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { requireBinary } from '../harness/require-binary.ts';
-import { until } from '../harness/until.ts';
+import { PROTECTED, webhookConfiguration } from '../harness/guard/admission-webhook.ts';
+import { CertificateAuthority } from '../harness/network/certificates.ts';
+import { deleteReview, startGuard, type GuardProcess } from '../harness/guard/guard-process.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { findFreePort, startRoundRobin, type Listener } from '../harness/network/loopback.ts';
+import { ManagedProcess } from '../harness/processes/managed-process.ts';
+import { testOnce } from '../harness/runner/once.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
+import { until } from '../harness/processes/until.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 /** The user in the shipped bindings. */

@@ -11,10 +11,10 @@ import { hasSwitch } from '../../scripts/chart/template.ts';
 import { put, getSwitchName } from '../../scripts/chart/values.ts';
 import { DEPLOY, findOnly, renderTogether, ROOT, type Manifest } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { findCurrentKubectl } from '../harness/current-kubectl.ts';
-import { findHelmBinary } from '../harness/helm.ts';
-import { testNightly } from '../harness/once.ts';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
+import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
+import { findHelmBinary } from '../harness/programs/helm.ts';
+import { testNightly } from '../harness/runner/once.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 
 const [kubectl, helm] = await Promise.all([findCurrentKubectl(), findHelmBinary()]);
 const switches = (await listComponents(ROOT)).filter(hasSwitch);

@@ -3,17 +3,17 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { bindClaim, CLAIM_PROTECTION, CLAIMS, onClaims } from '../harness/claims.ts';
-import type { EtcdCluster } from '../harness/etcd-cluster.ts';
-import { createMemberRunner } from '../harness/etcd-pods.ts';
-import { GuardedCluster } from '../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import type { KubeObject } from '../harness/kube-client.ts';
-import type { KubeletOptions } from '../harness/kubelet.ts';
-import { addMember, readMemberList, removeMember } from '../harness/member-list.ts';
-import { RunbookShell } from '../harness/runbook-shell.ts';
-import { StatefulEtcd } from '../harness/stateful-etcd.ts';
-import { until } from '../harness/until.ts';
+import { bindClaim, CLAIM_PROTECTION, CLAIMS, onClaims } from '../harness/kubernetes/claims.ts';
+import type { EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { createMemberRunner } from '../harness/workloads/etcd-pods.ts';
+import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import type { KubeObject } from '../harness/kubernetes/kube-client.ts';
+import type { KubeletOptions } from '../harness/kubernetes/kubelet.ts';
+import { addMember, readMemberList, removeMember } from '../harness/etcd/member-list.ts';
+import { RunbookShell } from '../harness/docs/runbook-shell.ts';
+import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
+import { until } from '../harness/processes/until.ts';
 
 const REFUSED = 'admission webhook "claims.etcd-guard.io" denied the request: ';
 /** How often somebody deletes all claims. */

@@ -2,10 +2,10 @@ import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { PROTECTED, REFUSED } from '../harness/admission-webhook.ts';
-import { CertificateAuthority } from '../harness/certificates.ts';
-import { LASTING_LEADER, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
-import { createMemberRunner } from '../harness/etcd-pods.ts';
+import { PROTECTED, REFUSED } from '../harness/guard/admission-webhook.ts';
+import { CertificateAuthority } from '../harness/network/certificates.ts';
+import { LASTING_LEADER, type EtcdCluster, type EtcdMember } from '../harness/etcd/etcd-cluster.ts';
+import { createMemberRunner } from '../harness/workloads/etcd-pods.ts';
 import {
   deleteReview,
   evictionReview,
@@ -13,13 +13,13 @@ import {
   type ReviewResponse,
   type GuardProcess,
   type LogLine,
-} from '../harness/guard-process.ts';
-import { GuardedCluster, parseLedger, type Entry, type GuardedEtcd } from '../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { KubeError, type KubeObject } from '../harness/kube-client.ts';
-import type { KubeletOptions } from '../harness/kubelet.ts';
-import { StatefulEtcd } from '../harness/stateful-etcd.ts';
-import { until } from '../harness/until.ts';
+} from '../harness/guard/guard-process.ts';
+import { GuardedCluster, parseLedger, type Entry, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { KubeError, type KubeObject } from '../harness/kubernetes/kube-client.ts';
+import type { KubeletOptions } from '../harness/kubernetes/kubelet.ts';
+import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
+import { until } from '../harness/processes/until.ts';
 
 const MANIFESTS = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
 /** The user in the shipped ClusterRoleBinding. */

@@ -4,19 +4,24 @@ import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse, parseAllDocuments, stringify } from 'yaml';
 import { z } from 'zod';
-import { PROTECTED, REFUSED, webhookConfiguration } from '../harness/admission-webhook.ts';
-import { runCommand, runProgram } from '../harness/command-line.ts';
-import { startEtcdCluster, type CommandResult, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
-import { etcdPod } from '../harness/etcd-pods.ts';
-import { startGuard, type GuardProcess } from '../harness/guard-process.ts';
-import { GUARD_USER, install } from '../harness/guarded-cluster.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { startGate, findFreePort, type Gate } from '../harness/loopback.ts';
-import { ManagedProcess } from '../harness/managed-process.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { requireBinary } from '../harness/require-binary.ts';
-import { readBudgetVersion } from '../harness/server-abilities.ts';
-import { until } from '../harness/until.ts';
+import { PROTECTED, REFUSED, webhookConfiguration } from '../harness/guard/admission-webhook.ts';
+import { runCommand, runProgram } from '../harness/guard/command-line.ts';
+import {
+  startEtcdCluster,
+  type CommandResult,
+  type EtcdCluster,
+  type EtcdMember,
+} from '../harness/etcd/etcd-cluster.ts';
+import { etcdPod } from '../harness/workloads/etcd-pods.ts';
+import { startGuard, type GuardProcess } from '../harness/guard/guard-process.ts';
+import { GUARD_USER, install } from '../harness/installations/guarded-cluster.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { startGate, findFreePort, type Gate } from '../harness/network/loopback.ts';
+import { ManagedProcess } from '../harness/processes/managed-process.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
+import { readBudgetVersion } from '../harness/kubernetes/server-abilities.ts';
+import { until } from '../harness/processes/until.ts';
 
 const NAMESPACE = 'shop';
 const PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { SETTINGS_BY_DISTRIBUTION } from '../../src/addons/discovery/init/distributions.ts';
 import { buildWebhookInstallPatches } from '../../src/addons/discovery/init/stand-ins.ts';
 import { findOnly, renderTogether } from '../deploy/manifests.ts';
-import { findCurrentKubectl } from '../harness/current-kubectl.ts';
+import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { parseDeployment, parseNamespace } from '../../src/objects/kinds.ts';
 
 const PLANE = {

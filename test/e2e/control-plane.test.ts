@@ -1,8 +1,8 @@
 import { execa } from 'execa';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
-import { ControlPlane } from '../harness/control-plane.ts';
-import { readBudgetVersion } from '../harness/server-abilities.ts';
+import { ControlPlane } from '../harness/workloads/control-plane.ts';
+import { readBudgetVersion } from '../harness/kubernetes/server-abilities.ts';
 
 const WRITE_EVERY_MS = 150;
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';

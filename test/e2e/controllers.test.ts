@@ -1,13 +1,13 @@
 import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
-import { REFUSED, PROTECTED } from '../harness/admission-webhook.ts';
-import { waitUntilGone } from '../harness/gone.ts';
-import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import type { ManagedProcess } from '../harness/managed-process.ts';
-import { requireBinary } from '../harness/require-binary.ts';
-import { StatefulEtcd } from '../harness/stateful-etcd.ts';
-import { until } from '../harness/until.ts';
+import { REFUSED, PROTECTED } from '../harness/guard/admission-webhook.ts';
+import { waitUntilGone } from '../harness/kubernetes/gone.ts';
+import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import type { ManagedProcess } from '../harness/processes/managed-process.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
+import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
+import { until } from '../harness/processes/until.ts';
 
 const COLLECTOR = 'system:serviceaccount:kube-system:generic-garbage-collector';
 const TAINTS = 'system:serviceaccount:kube-system:node-controller';

@@ -6,10 +6,10 @@ import { stringify } from 'yaml';
 import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
 import { parseGuard, type GuardStatus } from '../../src/kubernetes/guards/guard-resource.ts';
 import { parseMemberId } from '../../src/decision/member-id.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { KubeError, type KubeObject } from '../harness/kube-client.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { hasCel } from '../harness/server-abilities.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { KubeError, type KubeObject } from '../harness/kubernetes/kube-client.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { hasCel } from '../harness/kubernetes/server-abilities.ts';
 import { DEFAULT_SPEC, FULL_SPEC, INVALID_SPECS } from '../kubernetes/guards/guard-resource-specs.ts';
 
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';

@@ -18,16 +18,16 @@ import {
   type Manifest,
 } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { findCurrentKubectl } from '../harness/current-kubectl.ts';
-import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { findFreePort } from '../harness/loopback.ts';
-import { ManagedProcess } from '../harness/managed-process.ts';
-import { casesOnce, describeOnce } from '../harness/once.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { requireBinary } from '../harness/require-binary.ts';
-import { hasCel, hasMatchConditions, hasMatchLabelKeys } from '../harness/server-abilities.ts';
-import { until } from '../harness/until.ts';
+import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
+import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
+import { ManagedProcess } from '../harness/processes/managed-process.ts';
+import { casesOnce, describeOnce } from '../harness/runner/once.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
+import { hasCel, hasMatchConditions, hasMatchLabelKeys } from '../harness/kubernetes/server-abilities.ts';
+import { until } from '../harness/processes/until.ts';
 
 /** Components that add to what others bring. */
 const NEEDED: Readonly<Record<string, readonly string[]>> = {

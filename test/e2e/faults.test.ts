@@ -1,15 +1,20 @@
 import { rm } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
-import { REFUSED } from '../harness/admission-webhook.ts';
-import type { EtcdMember } from '../harness/etcd-cluster.ts';
-import { claim, createMemberRunner } from '../harness/etcd-pods.ts';
-import { deleteReview, evictionReview, type GuardProcess, type ReviewResponse } from '../harness/guard-process.ts';
-import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/guarded-cluster.ts';
-import { startAlias } from '../harness/loopback.ts';
-import { ManagedProcess } from '../harness/managed-process.ts';
-import { readBudgetVersion } from '../harness/server-abilities.ts';
-import { until } from '../harness/until.ts';
+import { REFUSED } from '../harness/guard/admission-webhook.ts';
+import type { EtcdMember } from '../harness/etcd/etcd-cluster.ts';
+import { claim, createMemberRunner } from '../harness/workloads/etcd-pods.ts';
+import {
+  deleteReview,
+  evictionReview,
+  type GuardProcess,
+  type ReviewResponse,
+} from '../harness/guard/guard-process.ts';
+import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
+import { startAlias } from '../harness/network/loopback.ts';
+import { ManagedProcess } from '../harness/processes/managed-process.ts';
+import { readBudgetVersion } from '../harness/kubernetes/server-abilities.ts';
+import { until } from '../harness/processes/until.ts';
 
 const FORBIDDEN = `Error from server (Forbidden): ${REFUSED}`;
 const DRY = { dryRun: true };

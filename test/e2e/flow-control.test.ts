@@ -6,12 +6,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Reply } from '../../src/webhook/admission/response.ts';
 import { checkCertificate } from '../../src/webhook/server/certificate.ts';
 import { DEPLOY, parseObjects } from '../deploy/manifests.ts';
-import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts';
-import { CertificateAuthority } from '../harness/certificates.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import type { KubeClient } from '../harness/kube-client.ts';
-import { readEvictionVersion, hasFlowControl } from '../harness/server-abilities.ts';
-import { until } from '../harness/until.ts';
+import { PROTECTED, webhookConfiguration } from '../harness/guard/admission-webhook.ts';
+import { CertificateAuthority } from '../harness/network/certificates.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
+import { readEvictionVersion, hasFlowControl } from '../harness/kubernetes/server-abilities.ts';
+import { until } from '../harness/processes/until.ts';
 import { startWebhook } from '../webhook/server/client.ts';
 
 const COMPONENT = join(DEPLOY, 'webhook/components/flow-control/flow-schema.yaml');

@@ -7,18 +7,18 @@ import {
   createSelfSigned,
   type Certificate,
   type CertificateFiles,
-} from '../harness/certificates.ts';
-import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
-import { waitUntilReady, createMemberRunner } from '../harness/etcd-pods.ts';
-import { GuardedCluster } from '../harness/guarded-cluster.ts';
-import { waitUntilGone } from '../harness/gone.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import type { KubeObject } from '../harness/kube-client.ts';
-import { startKubelet, type Kubelet } from '../harness/kubelet.ts';
-import { findFreePort } from '../harness/loopback.ts';
-import { allocateAddresses, createCommandRunner, runScheduler } from '../harness/pod-processes.ts';
-import { readEvictionVersion } from '../harness/server-abilities.ts';
-import { until } from '../harness/until.ts';
+} from '../harness/network/certificates.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { waitUntilReady, createMemberRunner } from '../harness/workloads/etcd-pods.ts';
+import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
+import { waitUntilGone } from '../harness/kubernetes/gone.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import type { KubeObject } from '../harness/kubernetes/kube-client.ts';
+import { startKubelet, type Kubelet } from '../harness/kubernetes/kubelet.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
+import { allocateAddresses, createCommandRunner, runScheduler } from '../harness/kubernetes/pod-processes.ts';
+import { readEvictionVersion } from '../harness/kubernetes/server-abilities.ts';
+import { until } from '../harness/processes/until.ts';
 
 const NETWORK = '127.0.7';
 const NODES = ['node-a', 'node-b'];

@@ -1,13 +1,13 @@
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { createMemberRunner } from '../harness/etcd-pods.ts';
-import { GuardedCluster } from '../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import type { KubeObject } from '../harness/kube-client.ts';
-import type { ManagedProcess } from '../harness/managed-process.ts';
-import { StatefulEtcd } from '../harness/stateful-etcd.ts';
-import { until } from '../harness/until.ts';
+import { createMemberRunner } from '../harness/workloads/etcd-pods.ts';
+import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import type { KubeObject } from '../harness/kubernetes/kube-client.ts';
+import type { ManagedProcess } from '../harness/processes/managed-process.ts';
+import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
+import { until } from '../harness/processes/until.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const ASKING = { 'etcd-guard.io/inject': 'enabled' };

@@ -5,12 +5,12 @@ import { z } from 'zod';
 import { ApiError, type KubernetesObject, type Resource } from '../../src/kubernetes/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../src/kubernetes/api/client.ts';
 import type { ClusterAccess } from '../../src/kubernetes/api/kube-config.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { until } from '../harness/until.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { until } from '../harness/processes/until.ts';
 import { parseGuard } from '../../src/kubernetes/guards/guard-resource.ts';
 import { ResourceLedger } from '../../src/kubernetes/guards/resource-ledger.ts';
-import { buildNewerCrd } from '../harness/newer-crd.ts';
+import { buildNewerCrd } from '../harness/guard/newer-crd.ts';
 import { untypedResource } from '../../src/kubernetes/api/resources.ts';
 
 const MAPS: Resource = untypedResource('/api/v1', 'configmaps', 'default');

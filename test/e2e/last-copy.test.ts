@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, inject, test, type TestContext } from 'vitest';
 import { z } from 'zod';
-import { CLAIM_PROTECTION, getClaimName, CLAIMS } from '../harness/claims.ts';
-import { waitUntilGone } from '../harness/gone.ts';
-import { GuardedCluster } from '../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { RecoverableEtcd, type RecoverableEtcdOptions } from '../harness/recoverable-etcd.ts';
-import { until } from '../harness/until.ts';
+import { CLAIM_PROTECTION, getClaimName, CLAIMS } from '../harness/kubernetes/claims.ts';
+import { waitUntilGone } from '../harness/kubernetes/gone.ts';
+import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { RecoverableEtcd, type RecoverableEtcdOptions } from '../harness/workloads/recoverable-etcd.ts';
+import { until } from '../harness/processes/until.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const STATEFUL_SETS = '/apis/apps/v1/namespaces/default/statefulsets';

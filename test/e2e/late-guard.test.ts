@@ -4,12 +4,12 @@ import { RULES } from '../../scripts/monitoring/files.ts';
 import { readAlerts } from '../../scripts/monitoring/rules.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { parseExpression } from '../deploy/promql.ts';
-import type { AutoProtected } from '../harness/auto-protected.ts';
-import { BEFORE_FAIL_FOR_ETCD, buildEarlierProgram } from '../harness/earlier-program.ts';
-import type { EtcdCluster } from '../harness/etcd-cluster.ts';
-import type { KubeClient } from '../harness/kube-client.ts';
-import { until } from '../harness/until.ts';
-import { UpgradedCluster } from '../harness/upgraded-cluster.ts';
+import type { AutoProtected } from '../harness/installations/auto-protected.ts';
+import { BEFORE_FAIL_FOR_ETCD, buildEarlierProgram } from '../harness/programs/earlier-program.ts';
+import type { EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
+import { until } from '../harness/processes/until.ts';
+import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 
 const POLL = { timeout: 60_000, interval: 200 };
 const SHOP = '/api/v1/namespaces/shop';

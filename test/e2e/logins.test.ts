@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
-import { bindClaim, getClaimName, CLAIMS } from '../harness/claims.ts';
-import { GuardedCluster } from '../harness/guarded-cluster.ts';
-import { findLoginEtcd } from '../harness/login-etcd.ts';
-import { StatefulEtcd } from '../harness/stateful-etcd.ts';
-import { until } from '../harness/until.ts';
+import { bindClaim, getClaimName, CLAIMS } from '../harness/kubernetes/claims.ts';
+import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
+import { findLoginEtcd } from '../harness/programs/login-etcd.ts';
+import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
+import { until } from '../harness/processes/until.ts';
 
 const ROOT = { username: 'root', password: 'root-secret' };
 const DENIED = 'admission webhook "claims.etcd-guard.io" denied the request: ';

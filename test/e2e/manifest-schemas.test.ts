@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { DEPLOY, listKustomizations, parseObjects, render, type Manifest } from '../deploy/manifests.ts';
 import { findFaults } from '../deploy/schemas.ts';
-import { findCurrentKubectl } from '../harness/current-kubectl.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 
 const kubectl = await findCurrentKubectl();
 const readText = (file: string): string => readFileSync(join(DEPLOY, file), 'utf8');

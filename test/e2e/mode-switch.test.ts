@@ -5,15 +5,15 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { stringify } from 'yaml';
 import { CHART } from '../../scripts/chart/files.ts';
 import { DEPLOY } from '../deploy/manifests.ts';
-import { DELETION_PROTECTION, FAIL_FOR_ETCD } from '../harness/auto-protected.ts';
-import { findCurrentKubectl } from '../harness/current-kubectl.ts';
-import { buildEarlierProgram, LATEST_RELEASE } from '../harness/earlier-program.ts';
-import { findHelmBinary } from '../harness/helm.ts';
-import { readBlocks } from '../harness/installation-pages.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
-import { until } from '../harness/until.ts';
-import { UpgradedCluster } from '../harness/upgraded-cluster.ts';
+import { DELETION_PROTECTION, FAIL_FOR_ETCD } from '../harness/installations/auto-protected.ts';
+import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
+import { buildEarlierProgram, LATEST_RELEASE } from '../harness/programs/earlier-program.ts';
+import { findHelmBinary } from '../harness/programs/helm.ts';
+import { readBlocks } from '../harness/docs/installation-pages.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
+import { until } from '../harness/processes/until.ts';
+import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 
 const [kubectl, helm] = await Promise.all([findCurrentKubectl(), findHelmBinary()]);
 

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, inject, test, type TestContext } from 'vitest';
-import { CLAIMS, getClaimName } from '../harness/claims.ts';
-import { askGateway } from '../harness/etcd-gateway.ts';
-import { createMemberRunner } from '../harness/etcd-pods.ts';
-import { GUARD_USER, GuardedCluster, getNode } from '../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import type { KubeObject } from '../harness/kube-client.ts';
-import { MESH_PROXY } from '../harness/kubelet.ts';
+import { CLAIMS, getClaimName } from '../harness/kubernetes/claims.ts';
+import { askGateway } from '../harness/etcd/etcd-gateway.ts';
+import { createMemberRunner } from '../harness/workloads/etcd-pods.ts';
+import { GUARD_USER, GuardedCluster, getNode } from '../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import type { KubeObject } from '../harness/kubernetes/kube-client.ts';
+import { MESH_PROXY } from '../harness/kubernetes/kubelet.ts';
 import {
   getReadiness,
   Heartbeats,
@@ -13,10 +13,10 @@ import {
   NODE_CONTROLLER_ARGS,
   NODE_CONTROLLERS,
   type NodeLoss,
-} from '../harness/lost-node.ts';
-import { stallDisk, WITH_FSYNC } from '../harness/stalled-disk.ts';
-import { StatefulEtcd, type StatefulEtcdOptions } from '../harness/stateful-etcd.ts';
-import { until } from '../harness/until.ts';
+} from '../harness/kubernetes/lost-node.ts';
+import { stallDisk, WITH_FSYNC } from '../harness/processes/stalled-disk.ts';
+import { StatefulEtcd, type StatefulEtcdOptions } from '../harness/workloads/stateful-etcd.ts';
+import { until } from '../harness/processes/until.ts';
 
 const WAIT = { timeoutMs: 60_000 };
 const PODS = '/api/v1/namespaces/default/pods';

@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
-import { runProgram } from '../harness/command-line.ts';
-import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { GUARD_USER, GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
-import { deleteReview } from '../harness/guard-process.ts';
-import { findOtherNode } from '../harness/other-node.ts';
-import { until } from '../harness/until.ts';
+import { runProgram } from '../harness/guard/command-line.ts';
+import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
+import { GUARD_USER, GuardedCluster, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
+import { deleteReview } from '../harness/guard/guard-process.ts';
+import { findOtherNode } from '../harness/programs/other-node.ts';
+import { until } from '../harness/processes/until.ts';
 
 const SECRET = 'etcd-client-tls';
 

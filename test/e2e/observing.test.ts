@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { ROOT } from '../deploy/manifests.ts';
-import { WEBHOOK } from '../harness/admission-webhook.ts';
-import { GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
-import type { GuardProcess } from '../harness/guard-process.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { requireBinary } from '../harness/require-binary.ts';
-import { until } from '../harness/until.ts';
+import { WEBHOOK } from '../harness/guard/admission-webhook.ts';
+import { GuardedCluster, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
+import type { GuardProcess } from '../harness/guard/guard-process.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
+import { until } from '../harness/processes/until.ts';
 
 const DOCS = readFileSync(join(ROOT, 'docs/observability.md'), 'utf8');
 const [, POLICY = ''] = /```yaml\n([\s\S]+?)```/.exec(DOCS) ?? [];

@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, describe, inject, test, type ExpectStatic } from 'vitest';
 import { z } from 'zod';
 import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
-import { AutoProtected } from '../harness/auto-protected.ts';
-import { getClaimName, CLAIMS } from '../harness/claims.ts';
-import { waitUntilGone } from '../harness/gone.ts';
-import { readOffSwitchArguments } from '../harness/installation-pages.ts';
-import type { KubeClient } from '../harness/kube-client.ts';
+import { AutoProtected } from '../harness/installations/auto-protected.ts';
+import { getClaimName, CLAIMS } from '../harness/kubernetes/claims.ts';
+import { waitUntilGone } from '../harness/kubernetes/gone.ts';
+import { readOffSwitchArguments } from '../harness/docs/installation-pages.ts';
+import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
 import { CLUSTERS, GROUP, INSTALLATION, MEMBERS } from '../harness/operator/manifests.ts';
 import { OperatedEtcd } from '../harness/operator/operated-etcd.ts';
 import { PODS, SERVICES } from '../harness/operator/operator.ts';
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
 const EVENTS = '/api/v1/namespaces/default/events';

@@ -7,12 +7,12 @@ import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import { connectKubernetes } from '../../src/kubernetes/api/client.ts';
 import { findClusterAccess } from '../../src/kubernetes/api/kube-config.ts';
-import { runCommand, runProgram } from '../harness/command-line.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { requirePlatform } from '../harness/platform.ts';
-import { connectProxy, startSocksProxy, type Proxy } from '../harness/proxies.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { requireBinary } from '../harness/require-binary.ts';
+import { runCommand, runProgram } from '../harness/guard/command-line.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { requirePlatform } from '../harness/programs/platform.ts';
+import { connectProxy, startSocksProxy, type Proxy } from '../harness/network/proxies.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
 import { untypedResource } from '../../src/kubernetes/api/resources.ts';
 
 const CRD = fileURLToPath(new URL('../../deploy/webhook/10-crd.yaml', import.meta.url));

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { hasPodResize, hasResize } from '../harness/server-abilities.ts';
-import { until } from '../harness/until.ts';
+import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
+import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { hasPodResize, hasResize } from '../harness/kubernetes/server-abilities.ts';
+import { until } from '../harness/processes/until.ts';
 
 const REQUESTS = { cpu: '100m', memory: '64Mi' };
 const restartPolicy = 'RestartContainer';

@@ -1,18 +1,18 @@
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { PROTECTED } from '../harness/admission-webhook.ts';
-import { DELETION_PROTECTION, FAIL_FOR_ETCD, type AutoProtected } from '../harness/auto-protected.ts';
+import { PROTECTED } from '../harness/guard/admission-webhook.ts';
+import { DELETION_PROTECTION, FAIL_FOR_ETCD, type AutoProtected } from '../harness/installations/auto-protected.ts';
 import {
   BEFORE_FAIL_FOR_ETCD,
   buildEarlierProgram,
   FIRST_CHART,
   FIRST_DELETION_PROTECTION,
   LATEST_RELEASE,
-} from '../harness/earlier-program.ts';
-import { waitUntilGone } from '../harness/gone.ts';
-import { readUpgradeBlocks } from '../harness/installation-pages.ts';
-import { testNightly } from '../harness/once.ts';
-import { UpgradedCluster } from '../harness/upgraded-cluster.ts';
+} from '../harness/programs/earlier-program.ts';
+import { waitUntilGone } from '../harness/kubernetes/gone.ts';
+import { readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
+import { testNightly } from '../harness/runner/once.ts';
+import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 
 const POLL = { timeout: 60_000, interval: 200 };
 const LEADER_DENIED = /denied the request: .*\blead/;

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
-import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { waitUntilGone } from '../harness/gone.ts';
-import { GuardedCluster } from '../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { hasOrdinals } from '../harness/server-abilities.ts';
-import { StatefulEtcd } from '../harness/stateful-etcd.ts';
-import { until } from '../harness/until.ts';
+import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
+import { waitUntilGone } from '../harness/kubernetes/gone.ts';
+import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { hasOrdinals } from '../harness/kubernetes/server-abilities.ts';
+import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
+import { until } from '../harness/processes/until.ts';
 
 const REFUSED = 'admission webhook "statefulsets.etcd-guard.io" denied the request: ';
 const COLLECTOR = 'system:serviceaccount:kube-system:generic-garbage-collector';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
-import { until } from '../harness/until.ts';
+import { GuardedCluster, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
+import { until } from '../harness/processes/until.ts';
 
 const statusSchema = z.looseObject({
   counts: z.record(z.string(), z.number()),

@@ -2,11 +2,11 @@ import { rm } from 'node:fs/promises';
 import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { deleteReview, type GuardProcess } from '../harness/guard-process.ts';
-import { GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { findFreePort } from '../harness/loopback.ts';
-import { until } from '../harness/until.ts';
+import { deleteReview, type GuardProcess } from '../harness/guard/guard-process.ts';
+import { GuardedCluster, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
+import { until } from '../harness/processes/until.ts';
 
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/etcd';
 const PODS = '/api/v1/namespaces/default/pods';

@@ -1,19 +1,19 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import type { EtcdMember } from '../harness/etcd-cluster.ts';
+import type { EtcdMember } from '../harness/etcd/etcd-cluster.ts';
 import {
   deleteReview,
   evictionReview,
   sortLabels,
   type GuardProcess,
   type ReviewResponse,
-} from '../harness/guard-process.ts';
-import type { Entry, GuardedEtcd } from '../harness/guarded-cluster.ts';
-import type { KubeObject } from '../harness/kube-client.ts';
-import { MixedCluster, type Age } from '../harness/mixed-cluster.ts';
-import { buildNewerCrd } from '../harness/newer-crd.ts';
-import { ReviewStream } from '../harness/review-stream.ts';
-import { until } from '../harness/until.ts';
+} from '../harness/guard/guard-process.ts';
+import type { Entry, GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
+import type { KubeObject } from '../harness/kubernetes/kube-client.ts';
+import { MixedCluster, type Age } from '../harness/installations/mixed-cluster.ts';
+import { buildNewerCrd } from '../harness/guard/newer-crd.ts';
+import { ReviewStream } from '../harness/guard/review-stream.ts';
+import { until } from '../harness/processes/until.ts';
 
 const ADMISSIONS = 'etcdguard_admission_requests_total';
 const CRD = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/etcdguards.etcd-guard.io';

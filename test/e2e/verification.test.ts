@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
-import { AutoProtected, DELETION_PROTECTION } from '../harness/auto-protected.ts';
-import { runProgram } from '../harness/command-line.ts';
-import { startEtcdCluster, type EtcdCluster, type EtcdClusterOptions } from '../harness/etcd-cluster.ts';
-import { GUARD_USER } from '../harness/guarded-cluster.ts';
-import { findFreePort } from '../harness/loopback.ts';
+import { AutoProtected, DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
+import { runProgram } from '../harness/guard/command-line.ts';
+import { startEtcdCluster, type EtcdCluster, type EtcdClusterOptions } from '../harness/etcd/etcd-cluster.ts';
+import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
 
 const PASSWORD = 'canary-7d20c1aa';
 const POLL = { timeout: 60_000, interval: 500 };

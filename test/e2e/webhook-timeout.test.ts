@@ -5,11 +5,11 @@ import { createDeadline } from '../../src/webhook/admission/deadline.ts';
 import { denied, buildMalformedReply } from '../../src/webhook/admission/response.ts';
 import { checkCertificate } from '../../src/webhook/server/certificate.ts';
 import type { ReviewHandler } from '../../src/webhook/admission/review-handler.ts';
-import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts';
-import { CertificateAuthority } from '../harness/certificates.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { readEvictionVersion } from '../harness/server-abilities.ts';
-import { until } from '../harness/until.ts';
+import { PROTECTED, webhookConfiguration } from '../harness/guard/admission-webhook.ts';
+import { CertificateAuthority } from '../harness/network/certificates.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { readEvictionVersion } from '../harness/kubernetes/server-abilities.ts';
+import { until } from '../harness/processes/until.ts';
 import { decodeReview } from '../webhook/admission/decode-review.ts';
 import { startWebhook } from '../webhook/server/client.ts';
 

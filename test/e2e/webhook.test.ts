@@ -3,21 +3,38 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { leaderRefusal, PROTECTED, REFUSED, WEBHOOK, webhookConfiguration } from '../harness/admission-webhook.ts';
-import { startEtcdCluster, type CommandResult, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
-import { waitUntilReady, etcdPod, createMemberRunner } from '../harness/etcd-pods.ts';
-import { guardFile, guardFor, startGuard, type GuardOptions, type GuardProcess } from '../harness/guard-process.ts';
-import { waitUntilGone } from '../harness/gone.ts';
-import { uncordon } from '../harness/guarded-cluster.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { KubeError, type KubeObject } from '../harness/kube-client.ts';
-import { startKubelet, type Kubelet } from '../harness/kubelet.ts';
-import { findFreePort } from '../harness/loopback.ts';
-import { describeOnce } from '../harness/once.ts';
-import { startPrometheus } from '../harness/prometheus.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { readEvictionVersion } from '../harness/server-abilities.ts';
-import { until } from '../harness/until.ts';
+import {
+  leaderRefusal,
+  PROTECTED,
+  REFUSED,
+  WEBHOOK,
+  webhookConfiguration,
+} from '../harness/guard/admission-webhook.ts';
+import {
+  startEtcdCluster,
+  type CommandResult,
+  type EtcdCluster,
+  type EtcdMember,
+} from '../harness/etcd/etcd-cluster.ts';
+import { waitUntilReady, etcdPod, createMemberRunner } from '../harness/workloads/etcd-pods.ts';
+import {
+  guardFile,
+  guardFor,
+  startGuard,
+  type GuardOptions,
+  type GuardProcess,
+} from '../harness/guard/guard-process.ts';
+import { waitUntilGone } from '../harness/kubernetes/gone.ts';
+import { uncordon } from '../harness/installations/guarded-cluster.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { KubeError, type KubeObject } from '../harness/kubernetes/kube-client.ts';
+import { startKubelet, type Kubelet } from '../harness/kubernetes/kubelet.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
+import { describeOnce } from '../harness/runner/once.ts';
+import { startPrometheus } from '../harness/programs/prometheus.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { readEvictionVersion } from '../harness/kubernetes/server-abilities.ts';
+import { until } from '../harness/processes/until.ts';
 
 /** A log line may arrive after the response that it is about. */
 const POLL = { timeout: 15_000 };

@@ -6,7 +6,7 @@ import { parseMemberId } from '../../src/decision/member-id.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { EtcdCluster, MemberEndpoint } from '../../src/etcd/types.ts';
 import { useFakeTimersInTest } from '../concurrency/fake-timers.ts';
-import { findFreePort } from '../harness/loopback.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
 import { Observations } from './asking.ts';
 
 const TIMEOUT_MS = 2_000;

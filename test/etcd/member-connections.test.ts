@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 
 import { createRequestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
 import { MemberConnections, type IdlePool } from '../../src/etcd/member-connections.ts';
-import { startSilentListener } from '../harness/loopback.ts';
+import { startSilentListener } from '../harness/network/loopback.ts';
 import { FakeClock } from '../concurrency/fake-clock.ts';
 import { Observations } from './asking.ts';
 

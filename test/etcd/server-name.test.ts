@@ -4,7 +4,7 @@ import { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import { connectEtcd } from '../../src/etcd/connect.ts';
-import { CertificateAuthority } from '../harness/certificates.ts';
+import { CertificateAuthority } from '../harness/network/certificates.ts';
 import { listKinds, Observations } from './asking.ts';
 
 /** gRPC's INVALID_ARGUMENT: to be refused by etcd, its certificate has to be accepted first. */

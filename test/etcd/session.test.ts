@@ -2,8 +2,8 @@ import { connect, type Socket } from 'node:net';
 import { describe, expect, test } from 'vitest';
 
 import { Session } from '../../src/etcd/session.ts';
-import { startSilentListener } from '../harness/loopback.ts';
-import { until } from '../harness/until.ts';
+import { startSilentListener } from '../harness/network/loopback.ts';
+import { until } from '../harness/processes/until.ts';
 import { FakeClock } from '../concurrency/fake-clock.ts';
 
 /** A session whose client connects when it is told to, however late. */

@@ -4,7 +4,7 @@ import { reviewPodRequest } from '../../src/webhook/admission/review.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { Observations } from '../etcd/asking.ts';
 import { deletion } from '../fakes/requests.ts';
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 import { countCases, FuzzError, assertThat, Random, report, getSeed, Tally } from './random.ts';
 import { RogueMember } from './rogue-member.ts';
 import { hasOwnLinesOnly } from './own-lines.ts';

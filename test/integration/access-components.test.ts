@@ -10,10 +10,10 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { readComponentAccess, listMonitorOperations } from '../deploy/component.ts';
 import { ROOT } from '../deploy/manifests.ts';
-import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard-process.ts';
-import { startPrometheus } from '../harness/prometheus.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { requireBinary } from '../harness/require-binary.ts';
+import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard/guard-process.ts';
+import { startPrometheus } from '../harness/programs/prometheus.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
 
 const GUARDS = guardFile({
   apiVersion: 'etcd-guard.io/v1alpha1',

@@ -9,7 +9,7 @@ import { listQueries } from '../../scripts/monitoring/dashboard.ts';
 import { RULES } from '../../scripts/monitoring/files.ts';
 import { readAlerts } from '../../scripts/monitoring/rules.ts';
 import { ROOT } from '../deploy/manifests.ts';
-import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import {
   deleteReview,
   evictionReview,
@@ -17,13 +17,13 @@ import {
   guardFor,
   startGuard,
   type GuardProcess,
-} from '../harness/guard-process.ts';
-import { findFreePort } from '../harness/loopback.ts';
-import { describeNightly } from '../harness/once.ts';
-import { startPrometheus, type Prometheus } from '../harness/prometheus.ts';
-import { checkConfig, checkRules, testRules } from '../harness/promtool.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { until } from '../harness/until.ts';
+} from '../harness/guard/guard-process.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
+import { describeNightly } from '../harness/runner/once.ts';
+import { startPrometheus, type Prometheus } from '../harness/programs/prometheus.ts';
+import { checkConfig, checkRules, testRules } from '../harness/programs/promtool.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { until } from '../harness/processes/until.ts';
 
 const RULE_TESTS = join(ROOT, 'test/deploy/alerts');
 const DAY_MS = 86_400_000;

@@ -8,8 +8,8 @@ import { listComponents } from '../../scripts/chart/samples.ts';
 import { parseConfig } from '../../src/cli/options.ts';
 import { DEPLOY, findOnly, parseObjects, renderTogether, ROOT, type Manifest } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { findCurrentKubectl } from '../harness/current-kubectl.ts';
-import { findHelmBinary } from '../harness/helm.ts';
+import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
+import { findHelmBinary } from '../harness/programs/helm.ts';
 
 const [kubectl, helm] = await Promise.all([findCurrentKubectl(), findHelmBinary()]);
 

@@ -5,10 +5,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { parseObjects } from '../../scripts/chart/samples.ts';
 import { ROOT } from '../deploy/manifests.ts';
-import { findHelmBinary } from '../harness/helm.ts';
-import { readPage } from '../harness/installation-pages.ts';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
-import { requireBinary } from '../harness/require-binary.ts';
+import { findHelmBinary } from '../harness/programs/helm.ts';
+import { readPage } from '../harness/docs/installation-pages.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
 
 const QUERIES = Array.from(
   readPage('docs/observability.md').matchAll(/```\n(jq [\s\S]+?)```/g),

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { stringify } from 'yaml';
-import { CertificateAuthority } from '../harness/certificates.ts';
-import { deleteReview, guardFile, startGuard } from '../harness/guard-process.ts';
-import { startSilentListener, type Listener } from '../harness/loopback.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { until } from '../harness/until.ts';
+import { CertificateAuthority } from '../harness/network/certificates.ts';
+import { deleteReview, guardFile, startGuard } from '../harness/guard/guard-process.ts';
+import { startSilentListener, type Listener } from '../harness/network/loopback.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { until } from '../harness/processes/until.ts';
 import { Random } from '../fuzz/random.ts';
 import { RogueMember } from '../fuzz/rogue-member.ts';
 

@@ -6,9 +6,9 @@ import { stringify } from 'yaml';
 import { CHART } from '../../scripts/chart/files.ts';
 import { findOnly, parseObjects, ROOT } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { LATEST_RELEASE, readEarlierFile } from '../harness/earlier-program.ts';
-import { findHelmBinary } from '../harness/helm.ts';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
+import { LATEST_RELEASE, readEarlierFile } from '../harness/programs/earlier-program.ts';
+import { findHelmBinary } from '../harness/programs/helm.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 
 const helm = await findHelmBinary();
 

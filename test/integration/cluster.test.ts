@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { leaderRefusal } from '../harness/admission-webhook.ts';
-import { startEtcdCluster, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
+import { leaderRefusal } from '../harness/guard/admission-webhook.ts';
+import { startEtcdCluster, type EtcdCluster, type EtcdMember } from '../harness/etcd/etcd-cluster.ts';
 import {
   deleteReview,
   evictionReview,
@@ -11,9 +11,9 @@ import {
   startGuard,
   type GuardProcess,
   type ReviewResponse,
-} from '../harness/guard-process.ts';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
-import { until } from '../harness/until.ts';
+} from '../harness/guard/guard-process.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
+import { until } from '../harness/processes/until.ts';
 
 describe('the built program and a real etcd', () => {
   /** Each has a guard of the same etcd, and so a ledger of its own. */

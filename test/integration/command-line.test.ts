@@ -9,15 +9,15 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
-import { leaderRefusal } from '../harness/admission-webhook.ts';
-import { CertificateAuthority } from '../harness/certificates.ts';
-import { runProgram } from '../harness/command-line.ts';
-import { startEtcdCluster, type CommandResult, type EtcdCluster } from '../harness/etcd-cluster.ts';
-import { guardFile, guardFor } from '../harness/guard-process.ts';
-import { findFreePort, startSilentListener } from '../harness/loopback.ts';
-import { ManagedProcess } from '../harness/managed-process.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { until } from '../harness/until.ts';
+import { leaderRefusal } from '../harness/guard/admission-webhook.ts';
+import { CertificateAuthority } from '../harness/network/certificates.ts';
+import { runProgram } from '../harness/guard/command-line.ts';
+import { startEtcdCluster, type CommandResult, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { guardFile, guardFor } from '../harness/guard/guard-process.ts';
+import { findFreePort, startSilentListener } from '../harness/network/loopback.ts';
+import { ManagedProcess } from '../harness/processes/managed-process.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { until } from '../harness/processes/until.ts';
 
 function runEtcdGuard(...args: readonly string[]): Promise<CommandResult> {
   return runProgram(args);

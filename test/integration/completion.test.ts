@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
-import { runProgram } from '../harness/command-line.ts';
-import { guardFile } from '../harness/guard-process.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { requireBinary } from '../harness/require-binary.ts';
-import { Tmux } from '../harness/tmux.ts';
+import { runProgram } from '../harness/guard/command-line.ts';
+import { guardFile } from '../harness/guard/guard-process.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
+import { Tmux } from '../harness/programs/tmux.ts';
 
 let directory: TemporaryDirectory;
 /** Of a guard whose members nobody starts. */

@@ -5,9 +5,9 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest
 import packageJson from '../../package.json' with { type: 'json' };
 import { parseObjects, findOnly, ROOT } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { findCurrentKubectl } from '../harness/current-kubectl.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { requireBinary } from '../harness/require-binary.ts';
+import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
 
 const BASICS = ['bash', 'cat', 'dirname', 'grep', 'mkdir', 'rm', 'sed'];
 const OWN = 'etcd-guard';

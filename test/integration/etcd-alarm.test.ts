@@ -7,10 +7,10 @@ import { connectEtcd } from '../../src/etcd/connect.ts';
 import { readKustomization, findOnly, readOwnObjects } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
 import { listEndpoints, Observations, getStatus } from '../etcd/asking.ts';
-import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
-import { deleteReview, guardFile, guardFor, startGuard } from '../harness/guard-process.ts';
-import { requireBinary } from '../harness/require-binary.ts';
-import { until } from '../harness/until.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { deleteReview, guardFile, guardFor, startGuard } from '../harness/guard/guard-process.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
+import { until } from '../harness/processes/until.ts';
 
 const { readinessProbe } = workload(findOnly(readOwnObjects(readKustomization('etcd')), 'StatefulSet')).container;
 

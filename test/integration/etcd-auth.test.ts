@@ -10,9 +10,9 @@ import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { ConnectionSettings } from '../../src/etcd/types.ts';
 import { LINEARIZABLE_READ } from '../../src/etcd/queries.ts';
 import { listEndpoints, listKinds, Observations, describeOutcome } from '../etcd/asking.ts';
-import { startEtcdCluster } from '../harness/etcd-cluster.ts';
-import type { EtcdCluster } from '../harness/etcd-cluster.ts';
-import { askGateway } from '../harness/etcd-gateway.ts';
+import { startEtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import type { EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { askGateway } from '../harness/etcd/etcd-gateway.ts';
 import { findRejectedSetting } from '../../src/decision/cause.ts';
 
 const ROOT = { username: 'root', password: 'root-secret' };

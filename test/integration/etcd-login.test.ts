@@ -12,8 +12,8 @@ import type { MemberRequest } from '../../src/etcd/member-connection.ts';
 import type { ConnectionSettings, TlsSettings } from '../../src/etcd/types.ts';
 import { systemClock } from '../../src/concurrency/clock.ts';
 import { listEndpoints, Observations } from '../etcd/asking.ts';
-import { startEtcdCluster } from '../harness/etcd-cluster.ts';
-import type { EtcdCluster, EtcdMember } from '../harness/etcd-cluster.ts';
+import { startEtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import type { EtcdCluster, EtcdMember } from '../harness/etcd/etcd-cluster.ts';
 
 const ROOT = { username: 'root', password: 'root-secret' };
 

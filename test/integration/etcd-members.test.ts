@@ -6,10 +6,10 @@ import type { ConnectOptions } from '../../src/etcd/connect.ts';
 import { UNTIL_NEXT_POLL_MS, type EtcdCluster as EtcdPort } from '../../src/etcd/types.ts';
 import { listEndpoints, Forwarder, listKinds, Observations, getStatus } from '../etcd/asking.ts';
 import { FakeClock } from '../concurrency/fake-clock.ts';
-import { startEtcdCluster } from '../harness/etcd-cluster.ts';
-import type { EtcdCluster } from '../harness/etcd-cluster.ts';
-import { until } from '../harness/until.ts';
-import { findFreePort } from '../harness/loopback.ts';
+import { startEtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import type { EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { until } from '../harness/processes/until.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
 
 const PLAIN = { tls: null, auth: null };
 

@@ -7,9 +7,9 @@ import { afterAll, beforeAll, describe, expect, test, onTestFinished } from 'vit
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { TlsSettings } from '../../src/etcd/types.ts';
 import { listEndpoints, listKinds, Observations, getStatus } from '../etcd/asking.ts';
-import { CertificateAuthority } from '../harness/certificates.ts';
-import { startEtcdCluster } from '../harness/etcd-cluster.ts';
-import type { EtcdCluster } from '../harness/etcd-cluster.ts';
+import { CertificateAuthority } from '../harness/network/certificates.ts';
+import { startEtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import type { EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import { decide } from '../../src/decision/decide.ts';
 import { buildCluster } from '../decision/described-cluster.ts';
 import { parse } from '../decision/dsl.ts';

@@ -6,10 +6,10 @@ import { describe, expect, test, onTestFinished } from 'vitest';
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { listEndpoints, listKinds, Observations, getStatus } from '../etcd/asking.ts';
-import { startEtcdCluster, type EtcdClusterOptions } from '../harness/etcd-cluster.ts';
-import { findLoginEtcd } from '../harness/login-etcd.ts';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
-import { until } from '../harness/until.ts';
+import { startEtcdCluster, type EtcdClusterOptions } from '../harness/etcd/etcd-cluster.ts';
+import { findLoginEtcd } from '../harness/programs/login-etcd.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
+import { until } from '../harness/processes/until.ts';
 
 const ROOT = { username: 'root', password: 'root-secret' };
 const TIMEOUT_MS = 5000;

@@ -6,10 +6,10 @@ import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { ConnectOptions } from '../../src/etcd/connect.ts';
 import type { EtcdCluster as EtcdPort } from '../../src/etcd/types.ts';
 import { listEndpoints, Forwarder, listKinds, Observations } from '../etcd/asking.ts';
-import { startEtcdCluster } from '../harness/etcd-cluster.ts';
-import type { EtcdCluster } from '../harness/etcd-cluster.ts';
-import { startResettingListener, startSilentListener } from '../harness/loopback.ts';
-import { until } from '../harness/until.ts';
+import { startEtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import type { EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { startResettingListener, startSilentListener } from '../harness/network/loopback.ts';
+import { until } from '../harness/processes/until.ts';
 import { buildInForceCondition } from '../../src/status/in-force.ts';
 
 const WITHIN_MS = 800;

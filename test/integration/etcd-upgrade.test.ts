@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { listEndpoints, Observations, getStatus } from '../etcd/asking.ts';
-import { startEtcdCluster, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
+import { startEtcdCluster, type EtcdCluster, type EtcdMember } from '../harness/etcd/etcd-cluster.ts';
 import {
   deleteReview,
   evictionReview,
@@ -12,9 +12,9 @@ import {
   startGuard,
   type GuardProcess,
   type ReviewResponse,
-} from '../harness/guard-process.ts';
-import { findNewerEtcd } from '../harness/newer-etcd.ts';
-import { until } from '../harness/until.ts';
+} from '../harness/guard/guard-process.ts';
+import { findNewerEtcd } from '../harness/programs/newer-etcd.ts';
+import { until } from '../harness/processes/until.ts';
 
 const DRY = { dryRun: true };
 

@@ -4,8 +4,8 @@ import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { EtcdCluster, MemberEndpoint } from '../../src/etcd/types.ts';
 import { Observations } from '../etcd/asking.ts';
 import { getAddress, FakeEtcd } from '../fakes/etcd.ts';
-import { DemandingMember } from '../harness/demanding-member.ts';
-import { startEtcdCluster } from '../harness/etcd-cluster.ts';
+import { DemandingMember } from '../harness/etcd/demanding-member.ts';
+import { startEtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 
 /** A cluster of three voters and the learner etcd-3. */
 interface World {

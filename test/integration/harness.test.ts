@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
-import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
-import { startResettingListener } from '../harness/loopback.ts';
-import { ManagedProcess } from '../harness/managed-process.ts';
-import { checkMetrics } from '../harness/promtool.ts';
-import { stallDisk, WITH_FSYNC } from '../harness/stalled-disk.ts';
-import { until } from '../harness/until.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { startResettingListener } from '../harness/network/loopback.ts';
+import { ManagedProcess } from '../harness/processes/managed-process.ts';
+import { checkMetrics } from '../harness/programs/promtool.ts';
+import { stallDisk, WITH_FSYNC } from '../harness/processes/stalled-disk.ts';
+import { until } from '../harness/processes/until.ts';
 
 function isRunning(pid: number): boolean {
   try {
@@ -54,8 +54,8 @@ describe('ManagedProcess', () => {
 
   test('leaves no process and no directory behind when its own process is killed', async () => {
     const script = `
-      import { ManagedProcess } from ${JSON.stringify(new URL('../harness/managed-process.ts', import.meta.url).href)};
-      import { createTemporaryDirectory } from ${JSON.stringify(new URL('../harness/reaper.ts', import.meta.url).href)};
+      import { ManagedProcess } from ${JSON.stringify(new URL('../harness/processes/managed-process.ts', import.meta.url).href)};
+      import { createTemporaryDirectory } from ${JSON.stringify(new URL('../harness/processes/reaper.ts', import.meta.url).href)};
       const gone = await ManagedProcess.start('sleep', ['0']);
       await gone.exit;
       const kept = await ManagedProcess.start('sleep', ['600']);

@@ -3,9 +3,9 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
-import { readContainerEnvironment } from '../harness/container-environment.ts';
-import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard-process.ts';
-import { until } from '../harness/until.ts';
+import { readContainerEnvironment } from '../harness/processes/container-environment.ts';
+import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard/guard-process.ts';
+import { until } from '../harness/processes/until.ts';
 
 /** Two thirds of what the container may take (deploy/webhook/40-deployment.yaml). */
 const MEMORY_LIMIT_KIB = 256 * 1024;

@@ -1,7 +1,7 @@
 import { describe, expect, inject, test } from 'vitest';
-import { runProgram } from '../harness/command-line.ts';
-import { deleteReview, guardFile, startGuard } from '../harness/guard-process.ts';
-import { findOtherNode } from '../harness/other-node.ts';
+import { runProgram } from '../harness/guard/command-line.ts';
+import { deleteReview, guardFile, startGuard } from '../harness/guard/guard-process.ts';
+import { findOtherNode } from '../harness/programs/other-node.ts';
 
 const GUARDS = guardFile({
   apiVersion: 'etcd-guard.io/v1alpha1',

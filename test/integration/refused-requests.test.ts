@@ -1,5 +1,5 @@
 import { expect, inject, test } from 'vitest';
-import { deleteReview, guardFile, startGuard } from '../harness/guard-process.ts';
+import { deleteReview, guardFile, startGuard } from '../harness/guard/guard-process.ts';
 
 /** No member answers: every delete of it is refused. */
 const GUARDS = guardFile({

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
 import { readAlerts } from '../../scripts/monitoring/rules.ts';
 import { ROOT } from '../deploy/manifests.ts';
-import { buildProgram } from '../harness/built-program.ts';
-import { findCurrentKubectl } from '../harness/current-kubectl.ts';
-import { findHelmBinary } from '../harness/helm.ts';
+import { buildProgram } from '../harness/runner/built-program.ts';
+import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
+import { findHelmBinary } from '../harness/programs/helm.ts';
 
 const SOURCE_URL = 'https://git.example.com/some-owner/etcd-guard/blob/v1.2.3';
 const IMAGE = `ghcr.io/owner/etcd-guard@sha256:${'0'.repeat(64)}`;

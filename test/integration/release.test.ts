@@ -8,8 +8,8 @@ import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
 import { parseObjects, findOnly, ROOT } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { findHelmBinary } from '../harness/helm.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { findHelmBinary } from '../harness/programs/helm.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 
 const IMAGE = `ghcr.io/owner/etcd-guard@sha256:${'0123456789abcdef'.repeat(4)}`;
 const URL = 'https://example.com/releases/etcd-guard.tgz';

@@ -1,6 +1,6 @@
 import { expect, inject, test, onTestFinished } from 'vitest';
-import { startEtcdCluster } from '../harness/etcd-cluster.ts';
-import { guardFile, guardFor, podResizeReview, startGuard } from '../harness/guard-process.ts';
+import { startEtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { guardFile, guardFor, podResizeReview, startGuard } from '../harness/guard/guard-process.ts';
 
 const RESTARTS = { resizePolicy: [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }] };
 

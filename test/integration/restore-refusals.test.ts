@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, inject, onTestFinished, test } from 'vitest';
 import { ROOT } from '../deploy/manifests.ts';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { buildPod, buildStatefulSet } from '../restore/objects.ts';
 
 const DATABASE = Buffer.alloc(8192).fill('edda0ced', 16, 20, 'hex');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { listCrdFields, readManifest } from '../harness/crd-fields.ts';
+import { listCrdFields, readManifest } from '../harness/guard/crd-fields.ts';
 import {
   BEFORE_FAIL_FOR_ETCD,
   readEarlierFile,
@@ -10,8 +10,8 @@ import {
   LAST_OF_0_1,
   LAST_OF_0_3,
   LATEST_RELEASE,
-} from '../harness/earlier-program.ts';
-import { readPage } from '../harness/installation-pages.ts';
+} from '../harness/programs/earlier-program.ts';
+import { readPage } from '../harness/docs/installation-pages.ts';
 
 const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
-import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import {
   deleteReview,
   evictionReview,
@@ -16,11 +16,11 @@ import {
   startGuard,
   type GuardProcess,
   type GuardProcessOptions,
-} from '../harness/guard-process.ts';
-import { startSilentListener, type Listener } from '../harness/loopback.ts';
-import { checkMetrics } from '../harness/promtool.ts';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
-import { until } from '../harness/until.ts';
+} from '../harness/guard/guard-process.ts';
+import { startSilentListener, type Listener } from '../harness/network/loopback.ts';
+import { checkMetrics } from '../harness/programs/promtool.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
+import { until } from '../harness/processes/until.ts';
 
 let guard: GuardProcess | undefined;
 

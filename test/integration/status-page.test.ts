@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { openPage, startBrowser, type OpenedPage } from '../harness/browser.ts';
-import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
+import { openPage, startBrowser, type OpenedPage } from '../harness/programs/browser.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import {
   deleteReview,
   evictionReview,
@@ -15,9 +15,9 @@ import {
   startGuard,
   type GuardProcess,
   type GuardProcessOptions,
-} from '../harness/guard-process.ts';
-import { findFreePort } from '../harness/loopback.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+} from '../harness/guard/guard-process.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 
 const PHONE = { width: 390, height: 844 };
 const DESKTOP = { width: 1280, height: 900 };

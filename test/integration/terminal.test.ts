@@ -1,11 +1,11 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
-import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
-import { guardFile, guardFor } from '../harness/guard-process.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { Tmux } from '../harness/tmux.ts';
-import { until } from '../harness/until.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { guardFile, guardFor } from '../harness/guard/guard-process.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { Tmux } from '../harness/programs/tmux.ts';
+import { until } from '../harness/processes/until.ts';
 
 describe('in a real terminal', () => {
   let cluster: EtcdCluster;

@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
-import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import {
   deleteReview,
   evictionReview,
@@ -14,9 +14,9 @@ import {
   guardFor,
   startGuard,
   type GuardProcess,
-} from '../harness/guard-process.ts';
-import { createTemporaryDirectory } from '../harness/reaper.ts';
-import { until } from '../harness/until.ts';
+} from '../harness/guard/guard-process.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
+import { until } from '../harness/processes/until.ts';
 
 const value = z.union([
   z.object({ stringValue: z.string() }).transform(({ stringValue }) => stringValue),

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, inject, test } from 'vitest';
 
-import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard-process.ts';
-import { until } from '../harness/until.ts';
+import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard/guard-process.ts';
+import { until } from '../harness/processes/until.ts';
 
 const DROPPED = 'etcdguard_log_lines_dropped_total';
 /** What a line of the log repeats, so that few make much. */

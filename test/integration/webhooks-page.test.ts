@@ -5,8 +5,8 @@ import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { parseObjects } from '../../scripts/chart/samples.ts';
 import { ROOT } from '../deploy/manifests.ts';
-import { findHelmBinary } from '../harness/helm.ts';
-import { readPage } from '../harness/installation-pages.ts';
+import { findHelmBinary } from '../harness/programs/helm.ts';
+import { readPage } from '../harness/docs/installation-pages.ts';
 
 const PAGE = 'docs/installation.md';
 const ROWS = /(?<=^\| webhook \|.+\n.+\n)(?:\|.+\n)+/m;

@@ -1,5 +1,5 @@
 import { describe, expect, test, onTestFinished } from 'vitest';
-import { casesNightly } from '../harness/once.ts';
+import { casesNightly } from '../harness/runner/once.ts';
 import { explore, walk, type Explored, type Model } from './explore.ts';
 import {
   PROTOCOL,

@@ -1,4 +1,4 @@
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 import { log } from './log.ts';
 
 /** Several times what the slowest step takes, replacing a lost replica. It only ends a wait that would be endless. */

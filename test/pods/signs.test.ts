@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { isJobPod } from '../../src/kubernetes/members/pod-facts.ts';
 import { parsePodSnapshot } from '../../src/pods/pod.ts';
 import { looksLikeMember } from '../../src/pods/signs.ts';
-import { matchConditions } from '../harness/match-conditions.ts';
+import { matchConditions } from '../harness/guard/match-conditions.ts';
 import { MEMBERS, OTHERS, buildPod } from './shapes.ts';
 
 function findExpression(webhook: 0 | 1, name: string): string {

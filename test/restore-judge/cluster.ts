@@ -2,7 +2,7 @@ import type { V1Pod, V1Scale } from '@kubernetes/client-node';
 import { execa } from 'execa';
 import { get } from 'node:http';
 import { createInterface } from 'node:readline';
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 
 /** For waits on the cluster. It is long enough for the kubelet's longest back-off. */
 export const PATIENT = { timeoutMs: 420_000, intervalMs: 500 };

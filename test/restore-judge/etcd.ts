@@ -2,7 +2,7 @@ import type { V1Container, V1ContainerStatus, V1Pod, V1PodSpec, V1StatefulSet } 
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { parse, parseAllDocuments } from 'yaml';
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 import { PATIENT, type Cluster } from './cluster.ts';
 import type { Contents } from './promises.ts';
 

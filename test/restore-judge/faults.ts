@@ -1,6 +1,6 @@
 import type { V1StatefulSet } from '@kubernetes/client-node';
 import { setTimeout as delay } from 'node:timers/promises';
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 import { PATIENT } from './cluster.ts';
 import type { Invocation } from './command.ts';
 import { MEMBERS, type Etcd } from './etcd.ts';

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 import { PATIENT } from './cluster.ts';
 import type { Invocation } from './command.ts';
 import { encode, MEMBERS, type Etcd } from './etcd.ts';

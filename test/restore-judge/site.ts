@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 import { PATIENT, type Cluster } from './cluster.ts';
 import { Command } from './command.ts';
 import { Etcd } from './etcd.ts';

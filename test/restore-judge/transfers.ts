@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 import { PATIENT } from './cluster.ts';
 import { encode, MEMBERS, type Etcd, type Variant } from './etcd.ts';
 import { Link } from './link.ts';

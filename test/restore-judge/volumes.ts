@@ -1,5 +1,5 @@
 import type { V1Namespace, V1Pod } from '@kubernetes/client-node';
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 import { PATIENT } from './cluster.ts';
 import { BUSYBOX_IMAGE, encode, MEMBERS, type Etcd } from './etcd.ts';
 

@@ -1,4 +1,4 @@
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 import { PATIENT } from './cluster.ts';
 import { encode, MEMBERS, type Etcd } from './etcd.ts';
 import type { Write } from './promises.ts';

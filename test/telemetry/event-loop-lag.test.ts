@@ -3,7 +3,7 @@ import { Registry } from 'prom-client';
 import { expect, test } from 'vitest';
 import { measureEventLoopLag } from '../../src/telemetry/event-loop-lag.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
-import { until } from '../harness/until.ts';
+import { until } from '../harness/processes/until.ts';
 
 const MS = 1_000_000;
 

@@ -7,7 +7,7 @@ import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { loadedGuard, createSource } from '../fakes/guards.ts';
-import { deadlineReview, deleteReview, evictionReview, imageReview } from '../harness/guard-process.ts';
+import { deadlineReview, deleteReview, evictionReview, imageReview } from '../harness/guard/guard-process.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const DOCS = readFileSync(join(ROOT, 'docs/observability.md'), 'utf8');

@@ -7,7 +7,7 @@ import { loadBearerToken } from '../../src/webhook/server/bearer-token.ts';
 import { loadCertificate } from '../../src/webhook/server/certificate.ts';
 import { loadClientAuthority } from '../../src/webhook/server/client-authority.ts';
 import { readText } from '../../src/text/decode.ts';
-import { CertificateAuthority, type Certificate } from '../harness/certificates.ts';
+import { CertificateAuthority, type Certificate } from '../harness/network/certificates.ts';
 import { SAVED } from './saved.ts';
 
 const KUBECONFIG = `

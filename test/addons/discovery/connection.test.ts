@@ -3,7 +3,7 @@ import { findClusters } from '../../../src/addons/discovery/clusters.ts';
 import type { ObjectData } from '../../../src/addons/discovery/namespace-data.ts';
 import { listReferencedObjects } from '../../../src/addons/discovery/spec-fragment.ts';
 import { deriveConnection } from '../../../src/addons/discovery/connection.ts';
-import { CertificateAuthority, createSelfSigned, type Certificate } from '../../harness/certificates.ts';
+import { CertificateAuthority, createSelfSigned, type Certificate } from '../../harness/network/certificates.ts';
 import { PLAIN_FLAGS, buildPods } from './pods.ts';
 
 type Objects = Readonly<Record<string, ObjectData>>;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadGuardFiles } from '../../../src/addons/files/file-guards.ts';
-import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
+import { CertificateAuthority, type Certificate } from '../../harness/network/certificates.ts';
 import { SAVED } from '../../text/saved.ts';
 
 const GUARD = `# für pässword

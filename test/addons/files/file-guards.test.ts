@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { formatProblem } from '../../../src/addons/files/document.ts';
 import { loadGuardFiles, watchGuardFiles, type Fingerprints } from '../../../src/addons/files/file-guards.ts';
-import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
+import { CertificateAuthority, type Certificate } from '../../harness/network/certificates.ts';
 
 let folder: string;
 let authority: CertificateAuthority;

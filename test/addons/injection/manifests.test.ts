@@ -10,7 +10,7 @@ import { guardSpec } from '../../../src/kubernetes/guards/guard-resource-schema.
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import { PROTECTED } from '../../harness/admission-webhook.ts';
+import { PROTECTED } from '../../harness/guard/admission-webhook.ts';
 import { DEPLOY, readKustomization, findOnly, readOwnObjects } from '../../deploy/manifests.ts';
 import { workload } from '../../deploy/pods.ts';
 

@@ -6,7 +6,7 @@ import type { Observation, ListedGuard } from '../../../src/status/observation.t
 import { getOverallHealth } from '../../../src/status/weaknesses.ts';
 import { servePage } from '../../../src/addons/page/status-page.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
-import { until } from '../../harness/until.ts';
+import { until } from '../../harness/processes/until.ts';
 import { listen, send, type Answer } from '../../webhook/server/client.ts';
 import { buildObservation, decisionRecord } from './observations.ts';
 import type { RunningPage } from '../../../src/serve/add-on.ts';

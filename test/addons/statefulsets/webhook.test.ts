@@ -19,7 +19,7 @@ import {
   type PodOptions,
 } from '../../fakes/kubernetes-objects.ts';
 import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
-import { matchConditions } from '../../harness/match-conditions.ts';
+import { matchConditions } from '../../harness/guard/match-conditions.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { getClaimName } from '../../harness/claims.ts';
-import type { KubeClient } from '../../harness/kube-client.ts';
+import { getClaimName } from '../../harness/kubernetes/claims.ts';
+import type { KubeClient } from '../../harness/kubernetes/kube-client.ts';
 import type { Dice } from '../dice.ts';
 import { PODS } from './pod-names.ts';
 import { CLAIMS_PATH, POD_PATH, STATEFULSET_PATH } from './objects.ts';

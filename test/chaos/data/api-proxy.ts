@@ -5,10 +5,10 @@ import { Agent, createServer, request as httpsRequest, type Server } from 'node:
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { KubeConfig } from '@kubernetes/client-node';
-import { CertificateAuthority } from '../../harness/certificates.ts';
-import { GUARD_USER } from '../../harness/guarded-cluster.ts';
-import type { KubeApiserver } from '../../harness/kube-apiserver.ts';
-import { findFreePort } from '../../harness/loopback.ts';
+import { CertificateAuthority } from '../../harness/network/certificates.ts';
+import { GUARD_USER } from '../../harness/installations/guarded-cluster.ts';
+import type { KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
+import { findFreePort } from '../../harness/network/loopback.ts';
 
 /** Returns the HTTP code to answer a request with, or null to pass it on. */
 export type FailureRule = (url: string) => number | null;

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { buildCrd } from '../../harness/operator/manifests.ts';
-import { until } from '../../harness/until.ts';
+import { until } from '../../harness/processes/until.ts';
 import { NAMESPACE, NAMESPACE_PATH } from './objects.ts';
 import type { Disturbance } from './slip-episode.ts';
 import type { World } from './world.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../harness/until.ts';
+import { until } from '../../harness/processes/until.ts';
 import type { Dice } from '../dice.ts';
 import { act, Requests, isFulfilled } from './actor.ts';
 import { restartApiServer, restartControllers, switchOff } from './control-plane.ts';

@@ -2,12 +2,12 @@ import { appendFile, mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CHART } from '../../../scripts/chart/files.ts';
 import { ROOT } from '../../deploy/manifests.ts';
-import { FAIL_FOR_ETCD, installChart, startChartReplica } from '../../harness/auto-protected.ts';
-import { readEarlierFile, unpackEarlierTree } from '../../harness/earlier-program.ts';
-import { readPage } from '../../harness/installation-pages.ts';
-import type { KubeApiserver } from '../../harness/kube-apiserver.ts';
-import type { ManagedProcess } from '../../harness/managed-process.ts';
-import type { ServiceNetwork } from '../../harness/service-network.ts';
+import { FAIL_FOR_ETCD, installChart, startChartReplica } from '../../harness/installations/auto-protected.ts';
+import { readEarlierFile, unpackEarlierTree } from '../../harness/programs/earlier-program.ts';
+import { readPage } from '../../harness/docs/installation-pages.ts';
+import type { KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
+import type { ManagedProcess } from '../../harness/processes/managed-process.ts';
+import type { ServiceNetwork } from '../../harness/network/service-network.ts';
 
 const REPLICAS = 2;
 /** Every revision has the off switch on this page. */

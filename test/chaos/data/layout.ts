@@ -1,9 +1,9 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { CertificateAuthority, writeCertificate, type Certificate } from '../../harness/certificates.ts';
-import { findLoginEtcd } from '../../harness/login-etcd.ts';
-import { findFreePort } from '../../harness/loopback.ts';
+import { CertificateAuthority, writeCertificate, type Certificate } from '../../harness/network/certificates.ts';
+import { findLoginEtcd } from '../../harness/programs/login-etcd.ts';
+import { findFreePort } from '../../harness/network/loopback.ts';
 import { NAMESPACE } from './objects.ts';
 import { PODS } from './pod-names.ts';
 

@@ -1,5 +1,5 @@
-import type { KubeObject } from '../../harness/kube-client.ts';
-import { statefulSet } from '../../harness/stateful-etcd.ts';
+import type { KubeObject } from '../../harness/kubernetes/kube-client.ts';
+import { statefulSet } from '../../harness/workloads/stateful-etcd.ts';
 import { type Layout } from './layout.ts';
 import { NAMESPACE } from './objects.ts';
 import { PODS } from './pod-names.ts';

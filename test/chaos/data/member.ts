@@ -1,5 +1,5 @@
-import { ManagedProcess } from '../../harness/managed-process.ts';
-import { stallDisk, type StalledDisk } from '../../harness/stalled-disk.ts';
+import { ManagedProcess } from '../../harness/processes/managed-process.ts';
+import { stallDisk, type StalledDisk } from '../../harness/processes/stalled-disk.ts';
 import type { EtcdClient } from './etcd-client.ts';
 import type { History } from './history.ts';
 import { type Layout } from './layout.ts';

@@ -1,5 +1,5 @@
-import type { KubeApiserver } from '../../harness/kube-apiserver.ts';
-import type { KubeClient } from '../../harness/kube-client.ts';
+import type { KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
+import type { KubeClient } from '../../harness/kubernetes/kube-client.ts';
 import { POD_PATH } from './objects.ts';
 
 /** One more than there are members, so that each has its own while one is lost or drained. */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { KubeClient, KubeObject } from '../../harness/kube-client.ts';
+import type { KubeClient, KubeObject } from '../../harness/kubernetes/kube-client.ts';
 import { API_VERSION } from '../../harness/operator/manifests.ts';
 
 /** Not `default`, which Kubernetes lets nobody delete. */

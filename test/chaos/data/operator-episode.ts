@@ -1,4 +1,4 @@
-import { until } from '../../harness/until.ts';
+import { until } from '../../harness/processes/until.ts';
 import type { Dice } from '../dice.ts';
 import { Requests } from './actor.ts';
 import { restartControllers, switchOff } from './control-plane.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { KubeObject } from '../../harness/kube-client.ts';
-import { getReadiness } from '../../harness/lost-node.ts';
+import type { KubeObject } from '../../harness/kubernetes/kube-client.ts';
+import { getReadiness } from '../../harness/kubernetes/lost-node.ts';
 import type { Member, MemberContext } from './member.ts';
 import type { Nodes } from './nodes.ts';
 import { POD_PATH } from './objects.ts';

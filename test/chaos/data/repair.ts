@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../harness/until.ts';
+import { until } from '../../harness/processes/until.ts';
 import { Requests, isFulfilled } from './actor.ts';
 import type { ListedMember } from './etcd-client.ts';
 import { PODS } from './pod-names.ts';

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { getClaimName } from '../../harness/claims.ts';
-import { KubeError, type KubeClient } from '../../harness/kube-client.ts';
+import { getClaimName } from '../../harness/kubernetes/claims.ts';
+import { KubeError, type KubeClient } from '../../harness/kubernetes/kube-client.ts';
 import { API_VERSION, OPERATOR } from '../../harness/operator/manifests.ts';
-import { until } from '../../harness/until.ts';
+import { until } from '../../harness/processes/until.ts';
 import type { Dice } from '../dice.ts';
 import { isFulfilled } from './actor.ts';
 import type { EventOf } from './history.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { KubeClient } from '../../harness/kube-client.ts';
-import { until } from '../../harness/until.ts';
+import type { KubeClient } from '../../harness/kubernetes/kube-client.ts';
+import { until } from '../../harness/processes/until.ts';
 import type { Dice } from '../dice.ts';
 import { isFulfilled } from './actor.ts';
 import type { Outcome } from './episodes.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { KubeError, type KubeObject } from '../../harness/kube-client.ts';
-import { until } from '../../harness/until.ts';
+import { KubeError, type KubeObject } from '../../harness/kubernetes/kube-client.ts';
+import { until } from '../../harness/processes/until.ts';
 import { isFulfilled } from './actor.ts';
 import { buildStatefulSet } from './manifests.ts';
 import {

@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { getClaimName } from '../../harness/claims.ts';
-import type { KubeObject } from '../../harness/kube-client.ts';
+import { getClaimName } from '../../harness/kubernetes/claims.ts';
+import type { KubeObject } from '../../harness/kubernetes/kube-client.ts';
 import { readWrites } from './data-directory.ts';
 import { toRanges, type History, type Ranges } from './history.ts';
 

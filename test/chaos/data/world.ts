@@ -1,12 +1,17 @@
-import { buildProgram } from '../../harness/built-program.ts';
-import { bindClaim, CLAIM_PROTECTION, getClaimName } from '../../harness/claims.ts';
-import { startKubeApiserver, type KubeApiserver } from '../../harness/kube-apiserver.ts';
-import type { KubeClient, KubeObject } from '../../harness/kube-client.ts';
-import { buildTolerationArgs, Heartbeats, NODE_CONTROLLER_ARGS, NODE_CONTROLLERS } from '../../harness/lost-node.ts';
+import { buildProgram } from '../../harness/runner/built-program.ts';
+import { bindClaim, CLAIM_PROTECTION, getClaimName } from '../../harness/kubernetes/claims.ts';
+import { startKubeApiserver, type KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
+import type { KubeClient, KubeObject } from '../../harness/kubernetes/kube-client.ts';
+import {
+  buildTolerationArgs,
+  Heartbeats,
+  NODE_CONTROLLER_ARGS,
+  NODE_CONTROLLERS,
+} from '../../harness/kubernetes/lost-node.ts';
 import { INSTALLATION as OPERATOR_MANIFESTS } from '../../harness/operator/manifests.ts';
-import { createTemporaryDirectory } from '../../harness/reaper.ts';
-import { startServiceNetwork } from '../../harness/service-network.ts';
-import { until } from '../../harness/until.ts';
+import { createTemporaryDirectory } from '../../harness/processes/reaper.ts';
+import { startServiceNetwork } from '../../harness/network/service-network.ts';
+import { until } from '../../harness/processes/until.ts';
 import { ApiProxy } from './api-proxy.ts';
 import { AuditLog } from './audit-log.ts';
 import { EtcdClient } from './etcd-client.ts';

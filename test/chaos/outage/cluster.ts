@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { getReadiness } from '../../harness/lost-node.ts';
-import { until } from '../../harness/until.ts';
+import { getReadiness } from '../../harness/kubernetes/lost-node.ts';
+import { until } from '../../harness/processes/until.ts';
 import { Requests } from '../data/actor.ts';
 import { PODS } from '../data/pod-names.ts';
 import type { Member } from '../data/member.ts';

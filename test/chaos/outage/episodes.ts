@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NODE_LOSSES } from '../../harness/lost-node.ts';
-import { until } from '../../harness/until.ts';
+import { NODE_LOSSES } from '../../harness/kubernetes/lost-node.ts';
+import { until } from '../../harness/processes/until.ts';
 import { isFulfilled } from '../data/actor.ts';
 import type { OutageFault } from '../data/history.ts';
 import type { Member } from '../data/member.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../harness/until.ts';
+import { until } from '../../harness/processes/until.ts';
 import { isFulfilled } from '../data/actor.ts';
 import { OUTAGE_FAULTS, toRanges, type OutageFault } from '../data/history.ts';
 import { PODS } from '../data/pod-names.ts';

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
-import type { NodeLoss } from '../../harness/lost-node.ts';
-import { starveProcess } from '../../harness/starved-process.ts';
-import { until } from '../../harness/until.ts';
+import type { NodeLoss } from '../../harness/kubernetes/lost-node.ts';
+import { starveProcess } from '../../harness/processes/starved-process.ts';
+import { until } from '../../harness/processes/until.ts';
 import type { Member } from '../data/member.ts';
 import { POD_PATH } from '../data/objects.ts';
 import type { World } from '../data/world.ts';

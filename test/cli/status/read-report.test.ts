@@ -9,7 +9,7 @@ import { readStatusReport } from '../../../src/cli/status/read-report.ts';
 import type { GuardReport } from '../../../src/cli/status/report.ts';
 import type { Via } from '../../../src/cli/options.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
-import { until } from '../../harness/until.ts';
+import { until } from '../../harness/processes/until.ts';
 import { answer, FakeApiServer, buildList, status, type Received } from '../../kubernetes/api/fake-api-server.ts';
 import { captureOutput } from '../capture-output.ts';
 

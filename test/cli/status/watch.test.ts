@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { StatusReport, ObjectReport } from '../../../src/cli/status/report.ts';
 import { watch } from '../../../src/cli/status/watch.ts';
 import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
-import { until } from '../../harness/until.ts';
+import { until } from '../../harness/processes/until.ts';
 import { captureOutput } from '../capture-output.ts';
 import { shownLock } from './shown-lock.ts';
 import { ExpectedError } from '../../../src/text/error.ts';

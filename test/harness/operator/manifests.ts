@@ -1,6 +1,6 @@
-import { getClaimName } from '../claims.ts';
-import { claim } from '../etcd-pods.ts';
-import type { KubeObject } from '../kube-client.ts';
+import { getClaimName } from '../kubernetes/claims.ts';
+import { claim } from '../workloads/etcd-pods.ts';
+import type { KubeObject } from '../kubernetes/kube-client.ts';
 
 export const GROUP = 'operator.example.test';
 export const API_VERSION = `${GROUP}/v1`;

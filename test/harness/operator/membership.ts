@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { askGateway } from '../etcd-gateway.ts';
+import { askGateway } from '../etcd/etcd-gateway.ts';
 
 const statusSchema = z.object({
   header: z.object({ member_id: z.string() }),

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
-import { getClaimName, CLAIMS } from '../claims.ts';
-import { KubeError, type KubeClient, type KubeObject } from '../kube-client.ts';
+import { getClaimName, CLAIMS } from '../kubernetes/claims.ts';
+import { KubeError, type KubeClient, type KubeObject } from '../kubernetes/kube-client.ts';
 import {
   buildClaim,
   buildMember,

@@ -7,10 +7,10 @@ import { ApiError, isTransient, nullIfUnreadable, type Resource } from '../../..
 import { connectKubernetes, type KubernetesConnection } from '../../../src/kubernetes/api/client.ts';
 import type { ClusterAccess } from '../../../src/kubernetes/api/kube-config.ts';
 import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
-import { CertificateAuthority, writeCertificate } from '../../harness/certificates.ts';
-import { startSilentListener } from '../../harness/loopback.ts';
-import { connectProxy } from '../../harness/proxies.ts';
-import { until } from '../../harness/until.ts';
+import { CertificateAuthority, writeCertificate } from '../../harness/network/certificates.ts';
+import { startSilentListener } from '../../harness/network/loopback.ts';
+import { connectProxy } from '../../harness/network/proxies.ts';
+import { until } from '../../harness/processes/until.ts';
 import {
   answer,
   answerWith,

@@ -6,7 +6,7 @@ import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import type { ApiReply } from '../../../src/kubernetes/api/api-failure.ts';
 import { dryRun, type DryRunAnswer, type DryRunRequest } from '../../../src/kubernetes/api/dry-run.ts';
 import { getMethod, buildPath } from '../../../src/kubernetes/api/transport.ts';
-import { REFUSED } from '../../harness/admission-webhook.ts';
+import { REFUSED } from '../../harness/guard/admission-webhook.ts';
 import { status } from './fake-api-server.ts';
 
 const POD: DryRunRequest = { namespace: 'shop', name: 'etcd-0', uid: 'u-1', operation: 'delete' };

@@ -14,8 +14,8 @@ import { TLSSocket } from 'node:tls';
 import { stringify } from 'yaml';
 import type { KubernetesObject } from '../../../src/kubernetes/api/api.ts';
 import type { ClusterAccess } from '../../../src/kubernetes/api/kube-config.ts';
-import type { CertificateAuthority } from '../../harness/certificates.ts';
-import { findFreePort } from '../../harness/loopback.ts';
+import type { CertificateAuthority } from '../../harness/network/certificates.ts';
+import { findFreePort } from '../../harness/network/loopback.ts';
 
 export interface Received {
   readonly method: string;

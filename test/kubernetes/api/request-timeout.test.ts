@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { CredentialSource } from '../../../src/kubernetes/api/credentials.ts';
 import { Transport } from '../../../src/kubernetes/api/transport.ts';
 import { podsIn } from '../../../src/kubernetes/api/resources.ts';
-import { createTemporaryDirectory } from '../../harness/reaper.ts';
+import { createTemporaryDirectory } from '../../harness/processes/reaper.ts';
 import { FakeApiServer } from './fake-api-server.ts';
 
 test.each([

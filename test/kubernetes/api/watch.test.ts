@@ -8,7 +8,7 @@ import type { Resource, WatchEvents } from '../../../src/kubernetes/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../../src/kubernetes/api/client.ts';
 import { WATCH_TIMING, type WatchTiming } from '../../../src/kubernetes/api/watch.ts';
 import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
-import { until } from '../../harness/until.ts';
+import { until } from '../../harness/processes/until.ts';
 import {
   answer,
   answerWith,

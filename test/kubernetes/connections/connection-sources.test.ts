@@ -7,7 +7,7 @@ import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, secretObject } from '../../fakes/kubernetes-objects.ts';
-import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
+import { CertificateAuthority, type Certificate } from '../../harness/network/certificates.ts';
 
 const MEMBERS = {
   tls: {

@@ -6,7 +6,7 @@ import { parseGuard, type EtcdGuard } from '../../../src/kubernetes/guards/guard
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, secretObject } from '../../fakes/kubernetes-objects.ts';
-import { CertificateAuthority } from '../../harness/certificates.ts';
+import { CertificateAuthority } from '../../harness/network/certificates.ts';
 
 const TLS = { secretName: 'tls', serverName: '{pod}.etcd' };
 const AUTH = { secretName: 'auth' };

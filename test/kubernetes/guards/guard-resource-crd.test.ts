@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { guardSpec } from '../../../src/kubernetes/guards/guard-resource-schema.ts';
 import { getField } from '../../../src/text/json.ts';
-import { listCrdFields, readManifest, findUndescribed } from '../../harness/crd-fields.ts';
+import { listCrdFields, readManifest, findUndescribed } from '../../harness/guard/crd-fields.ts';
 import { INVALID_SPECS, VALID_MEMBERS } from './guard-resource-specs.ts';
 
 const crd = readManifest('10-crd.yaml');

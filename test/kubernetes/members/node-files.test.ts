@@ -9,7 +9,7 @@ import { createNodeFilesReader } from '../../../src/kubernetes/connections/conne
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject } from '../../fakes/kubernetes-objects.ts';
-import { CertificateAuthority } from '../../harness/certificates.ts';
+import { CertificateAuthority } from '../../harness/network/certificates.ts';
 
 let directory: string;
 let authority: CertificateAuthority;

@@ -1,7 +1,7 @@
 import type { CoreV1EventList, V1Pod } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import type { Mode } from '../../../src/webhook/admission/mode.ts';
-import { readBlocks } from '../../harness/installation-pages.ts';
+import { readBlocks } from '../../harness/docs/installation-pages.ts';
 import { MEMBERS } from '../etcd.ts';
 import { getName, getNode } from '../pods.ts';
 import { kubectl, run } from '../programs.ts';

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import type { FakeApiCall } from '../../fakes/fake-kubernetes.ts';
-import { CertificateAuthority } from '../../harness/certificates.ts';
+import { CertificateAuthority } from '../../harness/network/certificates.ts';
 import {
   parseCertificates,
   configuration,

@@ -16,7 +16,7 @@ import { isReviewResponse, parseDryRunNotice } from '../../../src/webhook/admiss
 import { scenes, type Scene } from '../../decision/random-situation.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { createSource, loadedGuard } from '../../fakes/guards.ts';
-import { deleteReview, evictionReview } from '../../harness/guard-process.ts';
+import { deleteReview, evictionReview } from '../../harness/guard/guard-process.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const UNREADABLE: GuardSource = {

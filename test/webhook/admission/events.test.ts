@@ -13,7 +13,7 @@ import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, createSource } from '../../fakes/guards.ts';
 import { deletion } from '../../fakes/requests.ts';
-import { deleteReview, evictionReview, imageReview, type DeletionOptions } from '../../harness/guard-process.ts';
+import { deleteReview, evictionReview, imageReview, type DeletionOptions } from '../../harness/guard/guard-process.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const POD = { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: 'uid-etcd-0' };

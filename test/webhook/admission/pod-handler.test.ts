@@ -12,7 +12,7 @@ import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { claimingSpec, claimObject, guardObject, nodeObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { loadedGuard, createSource } from '../../fakes/guards.ts';
-import { deleteReview, evictionReview } from '../../harness/guard-process.ts';
+import { deleteReview, evictionReview } from '../../harness/guard/guard-process.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const files = createSource(new FakeEtcd(PODS), loadedGuard({ pods: PODS }));

@@ -9,7 +9,7 @@ import { ClientAuthenticator, loadClientAuthority } from '../../../src/webhook/s
 import type { ServerError } from '../../../src/webhook/server/error.ts';
 import type { RejectionKind } from '../../../src/webhook/server/rejection.ts';
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
-import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
+import { CertificateAuthority, type Certificate } from '../../harness/network/certificates.ts';
 import { ALLOWED, listen, REVIEW, send, startWebhook, type Answer } from './client.ts';
 import { certificateWithoutSubject } from './without-subject.ts';
 

@@ -8,8 +8,8 @@ import { createObservabilityServer } from '../../../src/webhook/server/observabi
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import type { WebhookServer } from '../../../src/webhook/server/webhook-server.ts';
 import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
-import { findFreePort } from '../../harness/loopback.ts';
-import { until } from '../../harness/until.ts';
+import { findFreePort } from '../../harness/network/loopback.ts';
+import { until } from '../../harness/processes/until.ts';
 import { createWebhook, RawConnection, send, type Answer } from './client.ts';
 
 const ANY = { host: '127.0.0.1', port: 0 };

@@ -2,7 +2,7 @@
 import 'reflect-metadata';
 import { KeyObject } from 'node:crypto';
 import { SubjectAlternativeNameExtension, X509CertificateGenerator } from '@peculiar/x509';
-import type { Certificate } from '../../harness/certificates.ts';
+import type { Certificate } from '../../harness/network/certificates.ts';
 
 /** Self-signed, with a DNS name and an empty subject, as cert-manager makes them of `dnsNames` alone. */
 export async function certificateWithoutSubject(name: string): Promise<Certificate> {

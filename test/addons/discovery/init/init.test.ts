@@ -14,7 +14,7 @@ import {
   podObject,
   statefulSetObject,
 } from '../../../fakes/kubernetes-objects.ts';
-import { CertificateAuthority } from '../../../harness/certificates.ts';
+import { CertificateAuthority } from '../../../harness/network/certificates.ts';
 import { captureOutput } from '../../../cli/capture-output.ts';
 
 const DEFAULT_OPTIONS = {

@@ -2,7 +2,7 @@ import { evaluate } from '@marcbachmann/cel-js';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { DEFAULT_RESOURCES, lockSpec } from '../../../../src/addons/locks/cluster/schema.ts';
-import { listCrdFields, readManifest, findUndescribed } from '../../../harness/crd-fields.ts';
+import { listCrdFields, readManifest, findUndescribed } from '../../../harness/guard/crd-fields.ts';
 
 const crdFields = listCrdFields(readManifest('components/exclusive-locks/crd.yaml'));
 

@@ -6,8 +6,8 @@ import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { namespaceObject } from '../../../fakes/kubernetes-objects.ts';
-import { readManifest } from '../../../harness/crd-fields.ts';
-import { until } from '../../../harness/until.ts';
+import { readManifest } from '../../../harness/guard/crd-fields.ts';
+import { until } from '../../../harness/processes/until.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { lockObject, CONFIGURATION } from './lock-objects.ts';
 

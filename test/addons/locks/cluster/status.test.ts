@@ -6,7 +6,7 @@ import { readWebhookScope, parseWebhookScope } from '../../../../src/kubernetes/
 import { buildLockStatus, findEnforcementGap, type LockFindings } from '../../../../src/addons/locks/cluster/status.ts';
 import type { Mode } from '../../../../src/webhook/admission/mode.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
-import { readManifest } from '../../../harness/crd-fields.ts';
+import { readManifest } from '../../../harness/guard/crd-fields.ts';
 import { lockObject } from './lock-objects.ts';
 
 const NOW = Date.parse('2026-05-01T12:00:00Z');

@@ -4,7 +4,7 @@ import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { DEFAULT_RESOURCES } from '../../../../src/addons/locks/cluster/schema.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
-import { until } from '../../../harness/until.ts';
+import { until } from '../../../harness/processes/until.ts';
 import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
 import { lockObject, CONFIGURATION } from './lock-objects.ts';
 

@@ -1,8 +1,0 @@
-import { afterAll, vi } from 'vitest';
-import { reapEverything } from './reaper.ts';
-
-// Files share a process: what one leaves, also after a failure, must not reach the next.
-afterAll(async () => {
-  vi.unstubAllEnvs();
-  await reapEverything();
-});

@@ -1,0 +1,73 @@
+import { execa } from 'execa';
+import { chmod, writeFile } from 'node:fs/promises';
+import { delimiter, dirname, join } from 'node:path';
+import type { CommandResult, EtcdCluster } from '../etcd/etcd-cluster.ts';
+import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
+import { requireBinary } from '../programs/require-binary.ts';
+
+/**
+ * The real kubectl, with what only a kubelet could answer: `exec` runs beside the member instead of in its
+ * pod, `logs` are those of the guard here, and `top` has nothing to tell. The guard's own pod is this machine with the
+ * program.
+ */
+const KUBECTL = `#!/usr/bin/env bash
+case " $* " in
+  ' exec -n etcd-guard deploy/etcd-guard -- etcd-guard '*) shift 6; exec "$NODE" "$PROGRAM" "$@" ;;
+  *' exec '*)
+    address=MEMBER_$(grep -oE '[a-z]+-[0-9]+ (-c [a-z]+ )?-- ' <<<"$*" | tr -cd 0-9)
+    while [ "$1" != -- ]; do shift; done
+    shift
+    ETCDCTL_API=3 ETCDCTL_ENDPOINTS=\${!address} exec "$@"
+    ;;
+  *' logs '*) exec cat "$GUARD_LOG" ;;
+  *' top '*) exit ;;
+esac
+exec "$KUBECTL" "$@"
+`;
+
+/** Runs commands of a page as whoever reads it would. */
+export class RunbookShell {
+  readonly #directory: TemporaryDirectory;
+  readonly #log: string;
+  readonly #environment: NodeJS.ProcessEnv;
+
+  private constructor(directory: TemporaryDirectory, environment: NodeJS.ProcessEnv) {
+    this.#directory = directory;
+    this.#log = join(directory.path, 'log');
+    this.#environment = { ...environment, GUARD_LOG: this.#log };
+  }
+
+  static async open(api: KubeApiserver, etcd: EtcdCluster, program: string): Promise<RunbookShell> {
+    const directory = await createTemporaryDirectory('runbook');
+    const file = join(directory.path, 'kubectl');
+    await writeFile(file, KUBECTL);
+    await chmod(file, 0o755);
+    const members = etcd.members.map(({ address }, at) => [`MEMBER_${at}`, address] as const);
+    return new RunbookShell(directory, {
+      ...Object.fromEntries(members),
+      HOME: directory.path,
+      KUBECONFIG: api.kubeconfig,
+      KUBECTL: requireBinary('kubectl', api.binaries),
+      NODE: process.execPath,
+      PROGRAM: program,
+      PATH: [directory.path, dirname(requireBinary('etcdctl')), process.env['PATH']].join(delimiter),
+    });
+  }
+
+  /** A pipe fails with any part of it. Does not throw. */
+  async run(command: string, log: string): Promise<CommandResult> {
+    await writeFile(this.#log, log);
+    const result = await execa('bash', ['-o', 'pipefail', '-c', command], {
+      reject: false,
+      extendEnv: false,
+      env: this.#environment,
+      timeout: 60_000,
+    });
+    return { exitCode: result.exitCode ?? -1, stdout: result.stdout, stderr: result.stderr };
+  }
+
+  close(): Promise<void> {
+    return this.#directory.remove();
+  }
+}

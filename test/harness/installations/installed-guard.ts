@@ -1,0 +1,127 @@
+import { z } from 'zod';
+import { GUARD_USER } from './guarded-cluster.ts';
+import { startKubeApiserver, type KubeApiserver } from '../kubernetes/kube-apiserver.ts';
+import type { KubeObject } from '../kubernetes/kube-client.ts';
+import { startKubelet, type Kubelet, type RunningPod } from '../kubernetes/kubelet.ts';
+import { findFreePort } from '../network/loopback.ts';
+import { ManagedProcess } from '../processes/managed-process.ts';
+import { startServiceNetwork, type ServiceNetwork } from '../network/service-network.ts';
+
+const PODS = '/api/v1/namespaces/etcd-guard/pods';
+const NODE = 'node-of-the-guard';
+const CONTROLLERS = [
+  'deployment',
+  'replicaset',
+  'statefulset',
+  'disruption',
+  'garbagecollector',
+  'namespace',
+  'resourcequota',
+  'serviceaccount',
+];
+
+const podSchema = z.object({
+  containers: z.tuple([z.looseObject({ image: z.string(), args: z.array(z.string()) })]),
+});
+
+/** Programs (main.js) by the tag of the image that stands for them. */
+export type Images = Readonly<Record<string, string>>;
+
+/**
+ * A cluster in which manifests install the guard: the Deployment's own controllers make its pods, which run as
+ * processes with the arguments that they name, and reviews reach them through the Service.
+ */
+export class InstalledGuard {
+  readonly api: KubeApiserver;
+  readonly #network: ServiceNetwork;
+  readonly #images: Images;
+  readonly #ended = new AbortController();
+  #kubelet: Kubelet | undefined;
+
+  private constructor(api: KubeApiserver, network: ServiceNetwork, images: Images) {
+    this.api = api;
+    this.#network = network;
+    this.#images = images;
+  }
+
+  /** With nothing installed yet. */
+  static async start(images: Images): Promise<InstalledGuard> {
+    const network = await startServiceNetwork();
+    const api = await startKubeApiserver({ args: network.args });
+    const cluster = new InstalledGuard(api, network, images);
+    await api.startControllerManager(CONTROLLERS);
+    cluster.#kubelet = await startKubelet({ api, nodeName: NODE, run: (pod) => cluster.#run(pod) });
+    cluster.#bindPods();
+    return cluster;
+  }
+
+  /** Waits until the Deployment runs as it was applied last. */
+  async waitForRollout(): Promise<void> {
+    const args = ['rollout', 'status', 'deployment/etcd-guard', '-n', 'etcd-guard'];
+    const { exitCode, stdout, stderr } = await this.api.kubectl(...args, '--timeout=90s');
+    if (exitCode !== 0) throw new Error(`${stdout}\n${stderr}`);
+  }
+
+  async stop(): Promise<void> {
+    this.#ended.abort();
+    await this.#kubelet?.stop();
+    await this.#network.close();
+    await this.api.stop();
+  }
+
+  async #run({ metadata: { name }, spec }: KubeObject): Promise<RunningPod> {
+    const [{ image, args }] = podSchema.parse(spec).containers;
+    const program = this.#images[image.replace(/^.*:/, '')];
+    if (program === undefined) throw new Error(`there is no image ${image}`);
+    const kubeconfig = await this.api.writeKubeconfig({ user: GUARD_USER });
+    const [reviews, metrics] = [await findFreePort(), await findFreePort()];
+    const replica = await ManagedProcess.start(
+      process.execPath,
+      [
+        program,
+        ...args.filter((arg) => !/^--(?:metrics-)?listen=/.test(arg)),
+        `--kubeconfig=${kubeconfig}`,
+        `--listen=127.0.0.1:${reviews}`,
+        `--metrics-listen=127.0.0.1:${metrics}`,
+      ],
+      {
+        name,
+        env: { ...process.env, POD_NAME: name, POD_NAMESPACE: 'etcd-guard' },
+        ready: async () => (await fetch(`http://127.0.0.1:${metrics}/readyz`)).ok,
+        readyTimeoutMs: 60_000,
+      },
+    );
+    const { endpoints } = this.#network;
+    const address = `127.0.0.1:${reviews}`;
+    endpoints.add(address);
+    return {
+      exit: replica.exit,
+      stop: (graceMs) => {
+        endpoints.delete(address);
+        return replica.stop(graceMs);
+      },
+    };
+  }
+
+  /** As a scheduler would. */
+  #bindPods(): void {
+    const bind = ({ metadata: { name }, spec }: KubeObject): void => {
+      if (spec?.['nodeName'] !== undefined) return;
+      this.api.admin
+        .requestText('POST', `${PODS}/${name}/binding`, {
+          apiVersion: 'v1',
+          kind: 'Binding',
+          metadata: { name, namespace: 'etcd-guard' },
+          target: { apiVersion: 'v1', kind: 'Node', name: NODE },
+        })
+        // Bound by the event before, or gone.
+        .catch(() => undefined);
+    };
+    const handlers = {
+      synced: (pods: readonly KubeObject[]) => pods.forEach(bind),
+      changed: bind,
+      deleted: () => undefined,
+    };
+    void this.api.admin.watch(PODS, handlers, this.#ended.signal).catch(() => undefined);
+  }
+}

@@ -1,0 +1,137 @@
+import { execa } from 'execa';
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { CHART } from '../../../scripts/chart/files.ts';
+import { ROOT } from '../../deploy/manifests.ts';
+import { AutoProtected } from './auto-protected.ts';
+import { unpackEarlierTree } from '../programs/earlier-program.ts';
+import { LASTING_LEADER, startEtcdCluster, type EtcdCluster } from '../etcd/etcd-cluster.ts';
+import { findHelmBinary } from '../programs/helm.ts';
+import { readUpgradeBlocks } from '../docs/installation-pages.ts';
+import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
+import { findFreePort } from '../network/loopback.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
+import { statefulSet } from '../workloads/stateful-etcd.ts';
+
+const historySchema = z.array(z.object({ revision: z.number(), app_version: z.string() }));
+
+/** A cluster whose chart was upgraded from an earlier revision to today's, and a real etcd that etcd-0 leads. */
+export class UpgradedCluster {
+  readonly cluster: AutoProtected;
+  readonly etcd: EtcdCluster;
+  readonly #directory: TemporaryDirectory;
+
+  private constructor(cluster: AutoProtected, etcd: EtcdCluster, directory: TemporaryDirectory) {
+    this.cluster = cluster;
+    this.etcd = etcd;
+    this.#directory = directory;
+  }
+
+  static async start(options: {
+    readonly program: string;
+    readonly revision: string;
+    /** Helm's flags for the earlier chart. */
+    readonly flags?: string;
+    /** The last byte of etcd-0's loopback address. */
+    readonly firstHost: number;
+    /** Controllers to run besides the garbage collector. */
+    readonly controllers?: readonly string[];
+    readonly apiArgs?: readonly string[];
+  }): Promise<UpgradedCluster> {
+    const { program, revision, flags = '', firstHost, controllers = [], apiArgs = [] } = options;
+    const directory = await createTemporaryDirectory('upgraded');
+    const chart = await unpackChart(directory, revision);
+    const install = `helm install etcd-guard ${chart} -n etcd-guard --create-namespace ${flags}`;
+    const cluster = await AutoProtected.start(program, {
+      prepare: (api) => pasteHelm(api, directory, install),
+      controllers,
+      apiArgs,
+    });
+    const hosts = [0, 1, 2].map((ordinal) => `127.0.0.${firstHost + ordinal}`);
+    const clientPort = await findFreePort(hosts[0]);
+    const etcd = await startEtcdCluster({ members: 3, hosts, clientPort, ...LASTING_LEADER });
+    await etcd.moveLeader('etcd-0');
+    return new UpgradedCluster(cluster, etcd, directory);
+  }
+
+  /** Returns the folder of an earlier revision's chart. */
+  unpackChart(revision: string): Promise<string> {
+    return unpackChart(this.#directory, revision);
+  }
+
+  /** Runs Helm's commands, and replaces the replica by one of this program. */
+  async changeVersion(commands: string, program: string): Promise<void> {
+    await this.cluster.stopReplica();
+    await this.paste(commands);
+    await this.cluster.startReplica(program);
+  }
+
+  /** Rolls back as docs/upgrading.md says: to the last revision of another version than the one that runs. */
+  async rollBack(program: string): Promise<void> {
+    const args = ['history', 'etcd-guard', '-n=etcd-guard', '-o=json', `--kubeconfig=${this.cluster.api.kubeconfig}`];
+    const history = historySchema.parse(JSON.parse((await execa(await findHelmBinary(), args)).stdout));
+    const earlier = history.findLast(({ app_version: version }) => version !== history.at(-1)?.app_version);
+    const [, commands = ''] = readUpgradeBlocks('With Helm');
+    await this.changeVersion(commands.replace('REVISION', String(earlier?.revision)), program);
+  }
+
+  paste(commands: string): Promise<void> {
+    return pasteHelm(this.cluster.api, this.#directory, commands);
+  }
+
+  /** Creates a namespace with the StatefulSet `etcd`, its claims, and a Ready pod for each member. */
+  async runEtcd(name: string, labels: Readonly<Record<string, string>> = {}): Promise<void> {
+    await this.cluster.api.admin.create('/api/v1/namespaces', { metadata: { name, labels } });
+    for (const member of this.etcd.members) {
+      await this.createClaim(`/api/v1/namespaces/${name}`, { name: `data-${member.name}` });
+    }
+    await this.cluster.run(name, this.#buildStatefulSet(), this.etcd);
+  }
+
+  /** Creates a bound claim in the namespace at this path. */
+  async createClaim(namespace: string, metadata: { readonly name: string }): Promise<void> {
+    const { admin } = this.cluster.api;
+    const claims = `${namespace}/persistentvolumeclaims`;
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+    await admin.create(claims, { metadata, spec });
+    await admin.patch(`${claims}/${metadata.name}/status`, { status: { phase: 'Bound' } });
+  }
+
+  async stop(): Promise<void> {
+    await this.cluster.stop();
+    await this.etcd.stop();
+    await this.#directory.remove();
+  }
+
+  #buildStatefulSet(): unknown {
+    const { port } = this.etcd.member('etcd-0');
+    const peers = this.etcd.members.map(({ name }) => `${name}=http://${name}.etcd:2380`);
+    const command = [
+      'etcd',
+      '--data-dir=/data/etcd',
+      `--listen-client-urls=http://0.0.0.0:${port}`,
+      `--initial-cluster=${peers.join(',')}`,
+    ];
+    const ports = [{ name: 'client', containerPort: port }];
+    const volumeMounts = [{ name: 'data', mountPath: '/data' }];
+    const containers = [{ name: 'etcd', image: 'etcd:test', command, ports, volumeMounts }];
+    const pods = { replicas: 3, port, spec: { containers } };
+    const manifest = statefulSet({ name: 'etcd', claims: true }, pods);
+    return { ...Object(manifest), metadata: { name: 'etcd' } };
+  }
+}
+
+async function unpackChart({ path }: TemporaryDirectory, revision: string): Promise<string> {
+  const checkout = join(path, revision);
+  await mkdir(checkout, { recursive: true });
+  await unpackEarlierTree(revision, CHART, checkout);
+  return join(checkout, CHART);
+}
+
+/** Runs Helm's commands in this checkout, without `--wait`: no controller runs the Deployment. */
+async function pasteHelm({ kubeconfig }: KubeApiserver, home: TemporaryDirectory, commands: string): Promise<void> {
+  const script = `helm() { "$HELM" "$@"; }\n${commands.replaceAll(' --wait', '')}`;
+  const env = { KUBECONFIG: kubeconfig, HOME: home.path, HELM: await findHelmBinary(), tag: 'new' };
+  await execa('bash', ['-ec', script], { cwd: ROOT, env });
+}

@@ -1,0 +1,20 @@
+import { join } from 'node:path';
+import { runProvider } from '../programs/provided.ts';
+import { isExecutable } from '../programs/require-binary.ts';
+
+/**
+ * Returns the directory of the etcd for an API server's store, or undefined for the default one. An etcd next to the
+ * API server comes first, then a newer one than the installed: a current API server serves lists from its cache, as it
+ * does for users, only on etcd 3.4.31, 3.5.13 and newer.
+ */
+export async function storeEtcd(
+  binaries: string,
+  newerAtHand: () => Promise<string | undefined> = findInstalledNewerEtcd,
+): Promise<string | undefined> {
+  return isExecutable(join(binaries, 'etcd')) ? binaries : newerAtHand();
+}
+
+async function findInstalledNewerEtcd(): Promise<string | undefined> {
+  const { exitCode, stdout } = await runProvider('newer-etcd.sh', ['--quick']);
+  return exitCode === 0 ? stdout : undefined;
+}

@@ -1,0 +1,69 @@
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { stringify } from 'yaml';
+import { createTemporaryDirectory } from '../processes/reaper.ts';
+
+/**
+ * Takes the API server's calls to webhooks behind a Service to processes of this machine, as kube-proxy does to
+ * pods: by the API server's own egress proxy, since the addresses of Services lead nowhere here.
+ */
+export interface ServiceNetwork {
+  /** For the API server. */
+  readonly args: readonly string[];
+  /** Addresses (host:port) of what is ready; each connection goes to the next one. */
+  readonly endpoints: Set<string>;
+  close(): Promise<void>;
+}
+
+export async function startServiceNetwork(): Promise<ServiceNetwork> {
+  const directory = await createTemporaryDirectory('egress');
+  const udsName = join(directory.path, 'proxy');
+  const config = join(directory.path, 'egress.yaml');
+  const transport = { uds: { udsName } };
+  const connection = { proxyProtocol: 'HTTPConnect', transport };
+  await writeFile(
+    config,
+    stringify({
+      apiVersion: 'apiserver.k8s.io/v1beta1',
+      kind: 'EgressSelectorConfiguration',
+      egressSelections: [{ name: 'cluster', connection }],
+    }),
+  );
+  const endpoints = new Set<string>();
+  const open = new Set<Duplex>();
+  let turn = 0;
+  const server = createServer().on('connect', (_request, socket) => {
+    open.add(socket);
+    socket.on('close', () => open.delete(socket));
+    socket.on('error', () => undefined);
+    const [host, port] = ([...endpoints][turn % endpoints.size] ?? '').split(':');
+    turn += 1;
+    if (port === undefined) {
+      socket.end('HTTP/1.1 503 Service Unavailable\r\n\r\n');
+      return;
+    }
+    const onward = connect(Number(port), host);
+    onward.on('error', () => socket.destroy());
+    onward.on('close', () => socket.destroy());
+    socket.on('close', () => onward.destroy());
+    onward.once('connect', () => {
+      socket.write('HTTP/1.1 200 Connection established\r\n\r\n');
+      socket.pipe(onward).pipe(socket);
+    });
+  });
+  server.listen(udsName);
+  await once(server, 'listening');
+  return {
+    args: [`--egress-selector-config-file=${config}`],
+    endpoints,
+    close: async () => {
+      server.close();
+      for (const socket of open) socket.destroy();
+      await directory.remove();
+    },
+  };
+}

@@ -1,0 +1,38 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseEnv } from 'node:util';
+import { readKustomization, findOnly, readOwnObjects, ROOT } from '../../deploy/manifests.ts';
+import { parseBytes, workload } from '../../deploy/pods.ts';
+
+const PERCENTAGE = /--max-old-space-size-percentage=(\d+)/;
+
+/**
+ * What the image sets for Node and malloc. The heap is as large as Node makes it in a container with the
+ * memory limit of the Deployment: outside of one it would be a share of the machine's memory.
+ */
+export function readContainerEnvironment(): Readonly<Record<string, string>> {
+  const variables = parseEnv(readFileSync(join(ROOT, 'deploy/webhook/node.env'), 'utf8'));
+  const options = variables['NODE_OPTIONS'] ?? '';
+  const percentage = Number(PERCENTAGE.exec(options)?.[1]);
+  if (!(percentage > 0)) throw new Error(`no share of the memory in NODE_OPTIONS: ${options}`);
+  const heapMiB = Math.floor((readMemoryLimitMiB() * percentage) / 100);
+  return {
+    ...variables,
+    NODE_OPTIONS: options.replace(PERCENTAGE, `--max-old-space-size=${heapMiB}`),
+  };
+}
+
+/** Returns the memory limit of the shipped Deployment. */
+export function readMemoryLimitMiB(): number {
+  return parseBytes(readResources().limits.memory) / 2 ** 20;
+}
+
+/** Returns the CPU request of the shipped Deployment. */
+export function readCpuRequestMillicores(): number {
+  const { cpu } = readResources().requests;
+  return cpu.endsWith('m') ? Number.parseInt(cpu, 10) : Number(cpu) * 1_000;
+}
+
+function readResources() {
+  return workload(findOnly(readOwnObjects(readKustomization('webhook')), 'Deployment')).container.resources;
+}
