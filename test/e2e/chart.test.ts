@@ -237,8 +237,14 @@ describe('the chart', () => {
       ['autoProtect.deletionProtection', true],
       ['mode', 'audit'],
     );
-    const names = [...DEFAULTS, ...switches, 'auto-protect-deletion-protection', 'fail-for-etcd', 'audit-mode'];
-    const inOrder = (await listComponents(ROOT)).filter((name) => names.includes(name));
+    const names = new Set([
+      ...DEFAULTS,
+      ...switches,
+      'auto-protect-deletion-protection',
+      'fail-for-etcd',
+      'audit-mode',
+    ]);
+    const inOrder = (await listComponents(ROOT)).filter((name) => names.has(name));
     expect(normalize(await renderChart({ values }))).toEqual(normalize(await renderWith(ROOT, kubectl, inOrder)));
   });
 
