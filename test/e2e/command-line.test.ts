@@ -591,10 +591,7 @@ describe('the command line against a cluster', () => {
     test('who may read EtcdGuards and pods gets answers from status and check', async () => {
       const { leader } = await readRoles();
       const reader = { KUBECONFIG: await createUserWith('reader', ...READS) };
-      expect(await runEtcdGuard(['status'], reader)).toMatchObject({
-        exitCode: 0,
-        stderr: expect.stringMatching(/^etcd-guard: etcd clusters that auto-protect has skipped are not shown: .*\n$/),
-      });
+      expect(await runEtcdGuard(['status'], reader)).toMatchObject({ exitCode: 0, stderr: '' });
       expect(await runEtcdGuard(['check', leader.name], reader)).toMatchObject({ exitCode: 1 });
       const through = await runEtcdGuard(['check', leader.name, '--via=webhook'], reader);
       expect(through).toMatchObject({ exitCode: 3, stdout: '' });
