@@ -185,7 +185,7 @@ function kubectl(namespace: string, command: string, ...flags: readonly string[]
 async function prepare(namespace: string, { before = [], kind }: Pick<Row, 'before' | 'kind'> = {}): Promise<void> {
   await upgraded.runEtcd(namespace, kind === 'ExclusiveLock' ? { 'etcd-guard.io/lock': 'enabled' } : {});
   await api.admin.create(`/api/v1/namespaces/${namespace}/serviceaccounts`, { metadata: { name: 'default' } });
-  await expect.poll(() => isProtected(namespace), POLL).toBe(true);
+  await until('etcd is protected', () => isProtected(namespace));
   for (const command of before) expect(await kubectl(namespace, command)).toMatchObject({ exitCode: 0 });
   if (kind === 'ExclusiveLock') await lock(namespace);
 }
