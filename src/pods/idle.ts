@@ -8,7 +8,7 @@ const STARTS_NOTHING = /^(true|:|wait|echo .*|trap (:|["']?exit( \d+)?["']?)( \w
 /** Matches a shell and its options, up to the script. */
 const SHELL = /^(\/[\w/]*\/)?(ba|da|a)?sh( -[eux]+)* -[eux]*c[eux]*( --)?$/;
 
-/** A longer script is not a placeholder, and is not worth parsing in every review. */
+/** A longer script does more than wait, and is not worth parsing in every review. */
 const MAX_SCRIPT_LENGTH = 512;
 
 /** True if the container's whole command only waits, as in the diagnostic mode of Bitnami's chart. */
