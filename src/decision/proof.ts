@@ -15,7 +15,7 @@ export type ProofFailure =
   | (VoterFailure & { readonly pods: readonly string[] });
 
 /**
- * Evaluates the proof described in docs/decision.md. A voter passes if it served a linearizable read and still named
+ * Evaluates the proof described in docs/dev/decision.md. A voter passes if it served a linearizable read and still named
  * the same leader afterwards. Enough remaining healthy voters must pass: as many as the cluster's quorum, or all of
  * them if fewer remain. The leader must be neither terminating nor reserved. Returns null if the proof holds.
  */

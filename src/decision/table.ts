@@ -19,7 +19,7 @@ import * as unverifiable from './rules/unverifiable.ts';
 import type { Reason } from './situation.ts';
 
 /**
- * The decision table for pods, whose rows docs/decision.md describes. The first rule that matches wins.
+ * The decision table for pods, whose rows docs/dev/decision.md describes. The first rule that matches wins.
  *
  * `unverifiable.obstacle` and `unverifiable.unproven` match if the review is out of time, can't write to the ledger, or
  * has no proof. Time, ledger and proof are needed only to allow a deletion, so these two rules come after the rules

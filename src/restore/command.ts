@@ -1,6 +1,6 @@
 /*
  * `etcd-guard restore`. `plan` decides, without any I/O; `run` takes the steps in order, through its ports; `io`
- * implements those with kubectl and a shell in the pods. docs/adr/0021-restore.md says why it works this way.
+ * implements those with kubectl and a shell in the pods. docs/dev/adr/0021-restore.md says why it works this way.
  */
 import { randomInt } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';

@@ -8,7 +8,7 @@ import { play } from './play.ts';
 /** UPDATE_CASES=1 writes what happens as what is expected: read the diff against the table. */
 const UPDATE = process.env['UPDATE_CASES'] === '1';
 const FOLDER = new URL('cases/', import.meta.url);
-const PAGE = new URL('../../docs/decision.md', import.meta.url);
+const PAGE = new URL('../../docs/dev/decision.md', import.meta.url);
 const DOCS = readFileSync(PAGE, 'utf8');
 const RULE_ROWS = /(^\| rule \| row \|.*\n\|[-|]+\|\n)(?:\|.*\n)*/m;
 const FILES = readdirSync(FOLDER).filter((name) => name.endsWith('.txt'));
@@ -100,7 +100,7 @@ describe('the cases together', () => {
       .join('\n'),
   }));
 
-  test('name every clause of docs/decision.md, and none that it does not have', () => {
+  test('name every clause of docs/dev/decision.md, and none that it does not have', () => {
     const clauses = [...DOCS.matchAll(/^#### (.+)$/gm)].map(([, title]) => title);
     const named = comments.flatMap((one) =>
       [...one.comments.matchAll(/clause ("[^"]+"|\d+)/gi)].map(([, title = '']) => title.replaceAll('"', '')),
@@ -108,7 +108,7 @@ describe('the cases together', () => {
     expect(new Set(named)).toEqual(new Set(clauses));
   });
 
-  test('are in the files that docs/decision.md lists for each rule', () => {
+  test('are in the files that docs/dev/decision.md lists for each rule', () => {
     const rows = RULES.map(({ id, row, description }) => {
       const files = comments.filter((one) => new RegExp(`Row ${row}\\b`).test(one.comments));
       expect(files, `files with a comment that names row ${row}`).not.toEqual([]);

@@ -216,7 +216,7 @@ class Simulation {
       // What becomes of an etcd that no guard has seen is not held against it.
       return this.#record(`something else refuses ${ask.pod}`);
     }
-    // A limit that docs/decision.md states: while only the second cluster shows a quorum, it counts as the only one.
+    // A limit that docs/dev/decision.md states: while only the second cluster shows a quorum, it counts as the only one.
     if (reason === 'NotAMember' && this.#world.surroundings.secondCluster) return;
     this.#pending = [...this.#pending, { permit, untilMs: ask.startedMs + this.#world.surroundings.requestMs }];
     // With quorum: Warn a repeated request keeps the reason of its reservation, quorum or not.

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { RULES } from '../../src/decision/table.ts';
 import { REASONS } from '../../src/decision/situation.ts';
 
-const DOCS = readFileSync(new URL('../../docs/decision.md', import.meta.url), 'utf8');
+const DOCS = readFileSync(new URL('../../docs/dev/decision.md', import.meta.url), 'utf8');
 const POD_TABLE = DOCS.slice(DOCS.indexOf('## The table'), DOCS.indexOf('## StatefulSets'));
 
 /** The rows of a Markdown table whose first column counts up: number and reason. */
@@ -11,7 +11,7 @@ function parseRows(markdown: string): readonly (readonly [number, string])[] {
   return [...markdown.matchAll(/^\| *(\d+) *\| *`?(\w+)`? *\|/gm)].map(([, row, reason = '']) => [Number(row), reason]);
 }
 
-test('docs/decision.md lists the rules in the order in which they are evaluated', () => {
+test('docs/dev/decision.md lists the rules in the order in which they are evaluated', () => {
   const rows = new Map(RULES.map(({ row, reason }) => [`${row} ${reason}`, [row, reason]]));
   expect(parseRows(POD_TABLE)).toEqual([...rows.values()]);
 });

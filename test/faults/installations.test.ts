@@ -48,7 +48,7 @@ function hasDoubtfulEnvFrom({ decoy, password, areConfigMapsGone }: Installation
   return decoy !== null || (areConfigMapsGone && password !== null);
 }
 
-/** The risk that docs/decision.md accepts: only a script that is gone shows that the WAL is elsewhere. */
+/** The risk that docs/dev/decision.md accepts: only a script that is gone shows that the WAL is elsewhere. */
 function isMisleading(it: Installation): boolean {
   return isUnresolved(it) && it.workingDir && it.walOnEmptyDir && it.areConfigMapsGone;
 }
@@ -72,7 +72,7 @@ function isPlainDirectoryHidden(it: Installation): boolean {
   return areOptionsHidden(it) || (['envFrom', 'prefix'].includes(it.source) && it.password === 'last');
 }
 
-/** The cases in which the API objects can't tell, by their names in docs/decision.md. */
+/** The cases in which the API objects can't tell, by their names in docs/dev/decision.md. */
 const UNTOLD: Readonly<Record<string, (it: Installation) => boolean>> = {
   'hidden directory, lost node': (it) => isDirectoryHidden(it) && it.accident === 'lostNode',
   'hidden directory, other mounts': (it) =>
@@ -150,8 +150,8 @@ test('each case in which the objects cannot tell has an example', async () => {
   expect(await Promise.all(examples.map((traits) => judge({ ...PLAIN, ...traits })))).toEqual(Object.keys(UNTOLD));
 });
 
-test('docs/decision.md lists the cases in which the objects cannot tell', () => {
-  const page = readFileSync(new URL('../../docs/decision.md', import.meta.url), 'utf8');
+test('docs/dev/decision.md lists the cases in which the objects cannot tell', () => {
+  const page = readFileSync(new URL('../../docs/dev/decision.md', import.meta.url), 'utf8');
   expect(page.match(/(?<=^\| )hidden [^|]+(?= \|)/gm)).toEqual(Object.keys(UNTOLD));
 });
 

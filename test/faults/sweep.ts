@@ -14,7 +14,7 @@ export type ReviewScene = [string, string, Request, ...Step[]];
 /** A title, what the EtcdGuard gains and loses without a fault, and what has happened before. */
 export type ControllerScene = [string, readonly string[], ...Step[]];
 
-/** All harm that is accepted, as `SCENE: CALL FAULT: HARM`. The quoted titles are those of docs/decision.md. */
+/** All harm that is accepted, as `SCENE: CALL FAULT: HARM`. The quoted titles are those of docs/dev/decision.md. */
 const EXCEPTIONS: readonly RegExp[] = [
   // "EtcdGuards that are not in force": AllowUntilSeen allows while no quorum answers, or a permission is missing.
   /never seen: (ask etcd .* all members.*|get secrets is forbidden): allowed$/,

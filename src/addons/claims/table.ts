@@ -95,7 +95,7 @@ export interface ClaimDecision {
 
 interface Row {
   readonly reason: ClaimReason;
-  /** The condition in words, as docs/decision.md prints it. "It" is the claim. */
+  /** The condition in words, as docs/dev/decision.md prints it. "It" is the claim. */
   readonly when: string;
   readonly kind: ClaimDecision['kind'];
   /** Set if a deletion that this row allows needs a reservation. */
@@ -109,7 +109,7 @@ const QUERY_STEP: QueryStep = { kind: 'ask' };
 
 /**
  * The decision table for claims; the first matching row wins. `quorum: Warn` and `unknown: Allow` have no effect here,
- * because they accept downtime but not data loss. docs/decision.md lists the same rows.
+ * because they accept downtime but not data loss. docs/dev/decision.md lists the same rows.
  *
  * The rows reuse the reason codes of pod deletions, so two codes don't read literally. `NotRunningHere` means that no
  * running etcd uses the claim. `NothingToLose` means that the other voters have all of the claim's data.

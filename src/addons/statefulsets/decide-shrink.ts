@@ -123,7 +123,7 @@ function decideByCallerAndGuards(shrink: Shrink): ShrinkVerdict | null {
 
 /**
  * Denies a StatefulSet change up front if it would stop halfway because a pod deletion is denied (see "StatefulSets" in
- * docs/decision.md). Each pod deletion is still reviewed, and that is the real protection. So the review of the
+ * docs/dev/decision.md). Each pod deletion is still reviewed, and that is the real protection. So the review of the
  * StatefulSet needs no proof and writes no reservation.
  */
 export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation): ShrinkVerdict {

@@ -5,7 +5,7 @@ import type { Answer, Reason } from '../situation.ts';
 import type { Allow, QueryStep, Deny, HandOffStep, ProofStep } from '../verdict.ts';
 
 /**
- * A rule of the decision table in table.ts. Each row of that table has one or more rules. docs/decision.md defines the
+ * A rule of the decision table in table.ts. Each row of that table has one or more rules. docs/dev/decision.md defines the
  * terms used in `description`.
  */
 export interface Rule {

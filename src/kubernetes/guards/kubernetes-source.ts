@@ -48,7 +48,7 @@ interface ReadParams {
 /**
  * A GuardSource backed by EtcdGuard objects. It keeps no state: every call first reads the EtcdGuard, which holds the
  * ledger, and then the pods. With `readBy: 'name'`, it lists the guards from the API server's cache and GETs the guard
- * and its pods by name. That avoids consistent LISTs, which may wait 100 ms since Kubernetes 1.31 (docs/adr/0008).
+ * and its pods by name. That avoids consistent LISTs, which may wait 100 ms since Kubernetes 1.31 (docs/dev/adr/0008).
  */
 export class KubernetesSource implements GuardSource {
   readonly #reader: ClusterReader;

@@ -6,7 +6,7 @@ import { buildCluster, type Cluster } from '../../decision/described-cluster.ts'
 import { parse, type Description } from '../../decision/dsl.ts';
 
 const CASES = new URL('cases.txt', import.meta.url);
-const PAGE = new URL('../../../docs/decision.md', import.meta.url);
+const PAGE = new URL('../../../docs/dev/decision.md', import.meta.url);
 const TABLE = /(^## PVCs\n[^|]*\| # \| reason \| .*\n\|[-|]+\|\n)(?:\|.*\n)*/m;
 
 function buildSituation(cluster: Cluster, parsed: Description): ClaimSituation {
@@ -73,7 +73,7 @@ test('decides each PVC deletion in cases.txt as the case expects', () => {
   expect(decided).toBe(readFileSync(CASES, 'utf8'));
 });
 
-test('docs/decision.md lists the rows of the PVC decision table', () => {
+test('docs/dev/decision.md lists the rows of the PVC decision table', () => {
   const rows = ROWS.map(({ reason, when, kind }, at) => `| ${at + 1} | ${reason} | ${when} | ${kind} |\n`);
   const page = readFileSync(PAGE, 'utf8');
   const text = page.replace(TABLE, (_, head: string) => head + rows.join(''));

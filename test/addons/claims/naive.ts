@@ -26,7 +26,7 @@ export type Core =
   | { readonly kind: 'ask' }
   | { readonly kind: 'prove'; readonly pods: readonly string[] };
 
-/** A second implementation of the PVC table in docs/decision.md, for comparison. */
+/** A second implementation of the PVC table in docs/dev/decision.md, for comparison. */
 export function decideClaimNaively(s: ClaimSituation): Core {
   if (isCollectedTooEarly(s)) return deny('DeletionProtected');
   const core = decideForAnybody(s);
