@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { buildPassages } from './passages.ts';
 import type { Results } from './results.ts';
 
-const PAGES = ['README.md', 'docs/performance.md'].map((page) => join(import.meta.dirname, '../..', page));
+export const PAGES = ['README.md', 'docs/performance.md', 'docs/dev/benchmark.md'];
+const ROOT = join(import.meta.dirname, '../..');
 /** A marker, an empty line, and the passage that it names: everything up to the next empty line. */
 const PASSAGE = /^<!-- bench: ([\w-]+) -->\n\n(?:.+\n)+/gm;
 
@@ -22,7 +23,10 @@ export function updatePage(page: string, results: Results): string {
 }
 
 export async function updateDocs(results: Results): Promise<void> {
-  for (const path of PAGES) await writeFile(path, updatePage(await readFile(path, 'utf8'), results));
+  for (const page of PAGES) {
+    const path = join(ROOT, page);
+    await writeFile(path, updatePage(await readFile(path, 'utf8'), results));
+  }
 }
 
 function formatPassage(name: string, text: string): string {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { LOST_NODE } from '../../bench/clients/faults.ts';
-import { updatePage } from '../../bench/docs/pages.ts';
+import { PAGES, updatePage } from '../../bench/docs/pages.ts';
 import { buildPassages } from '../../bench/docs/passages.ts';
 import { resultsSchema, type Results } from '../../bench/docs/results.ts';
 import { PART_NAMES } from '../../bench/part-names.ts';
@@ -44,7 +44,7 @@ test('the old figures of a part that failed are removed', () => {
 });
 
 test('the pages have one marker for each passage', () => {
-  const pages = readPage('README.md') + readPage('docs/performance.md');
+  const pages = PAGES.map((page) => readPage(page)).join('');
   const markers = pages.match(/(?<=^<!-- bench: )[\w-]+(?= -->\n\n.)/gm) ?? [];
   expect(markers.toSorted()).toEqual([...buildPassages(EMPTY).keys()].toSorted());
 });
