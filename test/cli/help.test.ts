@@ -67,7 +67,6 @@ test('the last example of completion writes an executable for kubectl', async ({
 });
 
 const DOCS = new URL('../../docs/command-line.md', import.meta.url);
-const TABLE = /\| flag \| default \| meaning \|\n(\|.*\n)+/;
 
 function row(option: Option): string {
   const cells = [
@@ -78,15 +77,16 @@ function row(option: Option): string {
   return `| ${cells.join(' | ')} |`.replace('|  |', '| |');
 }
 
-test('docs/command-line.md lists the same options of serve as the help', async () => {
-  const rows = COMMANDS.get('serve')?.options.map(row) ?? [];
-  const table = ['| flag | default | meaning |', '|---|---|---|', ...rows, ''].join('\n');
+test.each(['restore', 'serve'] as const)('docs/command-line.md has the options of %s', async (name) => {
+  const options = COMMANDS.get(name)?.options.filter(({ isForConnection }) => isForConnection !== true) ?? [];
+  const table = ['| flag | default | meaning |', '|---|---|---|', ...options.map(row), ''].join('\n');
+  const firstTable = new RegExp(String.raw`(?<=\n## ${name}\n[^|]+)(\|.*\n)+`);
   if (process.env['UPDATE_DOCS']) {
     const page = await readFile(DOCS, 'utf8');
     await writeFile(
       DOCS,
-      page.replace(TABLE, () => table),
+      page.replace(firstTable, () => table),
     );
   }
-  expect(TABLE.exec(await readFile(DOCS, 'utf8'))?.[0]).toBe(table);
+  expect(firstTable.exec(await readFile(DOCS, 'utf8'))?.[0]).toBe(table);
 });

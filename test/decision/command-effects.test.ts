@@ -46,7 +46,10 @@ describe('a command that reaches beyond its etcd cluster, or deletes data, is an
     expect([...steps, REPLACEMENT_STEPS.join('\n')].flatMap(findUnannouncedEffects)).toEqual([]);
   });
 
-  const pages = listFiles('docs/{refused,operating,deletion-protection,guard-down}.md', 'docs/runbooks/*.md');
+  const pages = listFiles(
+    'docs/{refused,operating,lift-protection,remove-etcd,deletion-protection,guard-down}.md',
+    'docs/runbooks/*.md',
+  );
   test.each(pages)('in the same section of %s', (page) => {
     const sections = read(page).split(/^#+ /m);
     expect(sections.flatMap(findUnannouncedEffects)).toEqual([]);

@@ -19,8 +19,10 @@ const NAMES: Readonly<Record<string, string>> = {
   REVISION: '1',
 };
 const fillIn = (block: string) => block.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name);
-const [UNINSTALL = ''] = readBlocks('docs/operating.md', 'Remove an etcd cluster that Helm installed').map(fillIn);
-const [UNDO = ''] = readBlocks('docs/operating.md', 'Helm uninstall fails with "failed to delete release"').map(fillIn);
+const [UNINSTALL = ''] = readBlocks('docs/remove-etcd.md', 'Remove an etcd cluster that Helm installed').map(fillIn);
+const [UNDO = ''] = readBlocks('docs/remove-etcd.md', 'Helm uninstall fails with "failed to delete release"').map(
+  fillIn,
+);
 const [UNDO_FOR_FLUX = ''] = readBlocks('docs/gitops.md', 'A HelmRelease').map(fillIn);
 
 let cluster: GuardedCluster;
