@@ -1,6 +1,7 @@
 import { ADD_ONS } from '../../src/addons/registry.ts';
 import { loadHooks } from '../../src/cli/hooks.ts';
 import { METRICS, type MetricDescription } from '../../src/telemetry/metric-definitions.ts';
+import { formatDelay } from './delay.ts';
 import type { Alert } from './rules.ts';
 
 /** Replaces the text between the markers of this name. Throws if they are missing. */
@@ -11,6 +12,15 @@ export function replaceBetween(text: string, name: string, content: string): str
   return `${text.slice(0, from)}${begin}\n\n${content}\n\n${text.slice(to)}`;
 }
 
+/** The page says this once, for all metrics of an etcd cluster. */
+const UNTIL_CHECKED = /^Absent until the cluster has been checked\. ?|, and until the cluster has been checked/;
+
+/** A longer list of reasons is replaced by a link to the page that explains them. */
+const MAX_LISTED_REASONS = 10;
+
+/** Only the usual meaning of `namespace` and `guard` applies to more metrics than this. */
+const MAX_LISTED_METRICS = 10;
+
 /** A row for each metric of the guard's own, in a table for each kind of replica that exports it. */
 export function renderMetricsTable(): string {
   const tables = [...new Set(ALL_METRICS.map(({ exportedBy }) => exportedBy))].map((replica) => {
@@ -19,7 +29,7 @@ export function renderMetricsTable(): string {
         `\`${name}\``,
         type,
         Object.keys(labels).join(', '),
-        `${summary} ${absent}`.trim(),
+        `${summary} ${absent.replace(UNTIL_CHECKED, '')}`.trim(),
       ],
     );
     return `### From ${replica ?? 'every replica'}\n\n${renderTable(['metric', 'type', 'labels', 'what'], rows)}`;
@@ -32,21 +42,24 @@ export function renderLabelsTable(): string {
   const users = new Map<string, string[]>();
   for (const { name, labels } of ALL_METRICS) {
     for (const [label, values] of Object.entries(labels)) {
-      const row = [`\`${label}\``, formatValues(values)].join('\u0000');
+      const row = [`\`${label}\``, formatValues(label, values)].join('\u0000');
       users.set(row, [...(users.get(row) ?? []), `\`${name}\``]);
     }
   }
-  const rows = [...users].map(([row, names]) => [...row.split('\u0000'), names.join(', ')]);
+  const rows = [...users].map(([row, names]) => [
+    ...row.split('\u0000'),
+    names.length > MAX_LISTED_METRICS ? 'all other metrics with this label' : names.join(', '),
+  ]);
   return renderTable(['label', 'values', 'of'], rows.toSorted(compareText));
 }
 
 /** A row for each alert. */
 export function renderAlertsTable(alerts: readonly Alert[]): string {
-  const rows = alerts.map(({ alert, labels, annotations, for: holds = '' }) => [
-    `[${alert}](runbooks/${alert}.md)`,
-    labels.severity,
-    holds,
-    annotations.summary.replaceAll(/\{\{ (?:\$labels\.)?(.+?) \}\}/g, (_all, inner: string) =>
+  const rows = alerts.map((rule) => [
+    `[${rule.alert}](runbooks/${rule.alert}.md)`,
+    rule.labels.severity,
+    formatDelay(rule),
+    rule.annotations.summary.replaceAll(/\{\{ (?:\$labels\.)?(.+?) \}\}/g, (_all, inner: string) =>
       inner.includes('$value') ? '*N*' : `*${inner.toUpperCase()}*`,
     ),
   ]);
@@ -58,8 +71,9 @@ export const ALL_METRICS = [METRICS, ...(await loadHooks(ADD_ONS, 'metricDescrip
   Object.values<MetricDescription>(described),
 );
 
-function formatValues(values: readonly string[] | string): string {
+function formatValues(label: string, values: readonly string[] | string): string {
   if (typeof values === 'string') return values;
+  if (label === 'reason' && values.length > MAX_LISTED_REASONS) return 'the [reason](reasons.md) of the answer';
   return values.map((value) => (value === '' ? 'empty' : `\`${value}\``)).join(', ');
 }
 

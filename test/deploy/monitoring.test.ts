@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { buildDashboard, listQueries } from '../../scripts/monitoring/dashboard.ts';
 import { generateFiles, RULES } from '../../scripts/monitoring/files.ts';
 import { readAlerts, type Alert } from '../../scripts/monitoring/rules.ts';
-import { ALL_METRICS } from '../../scripts/monitoring/tables.ts';
+import { ALL_METRICS, renderAlertsTable } from '../../scripts/monitoring/tables.ts';
 import type { MetricDescription } from '../../src/telemetry/metric-definitions.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { readKustomization, parseObjects, readOwnObjects, ROOT } from './manifests.ts';
@@ -90,6 +90,15 @@ test('the generated files match the output of `npm run docs:metrics`', async () 
   for (const [path, content] of await generateFiles(ROOT)) expect(readText(path), `in ${path}`).toBe(content);
 });
 
+test.each([
+  ['EtcdGuardSuspended', '1h', 'is its `for`'],
+  ['EtcdGuardAutoProtectIncomplete', '15m', 'includes the offset at which its series must already have existed'],
+  ['EtcdGuardReviewSkipped', '', 'leaves out offsets that only detect a new series'],
+])('the documented delay of %s, "%s", %s', (name, delay) => {
+  const [, , row = ''] = renderAlertsTable(alerts.filter(({ alert }) => alert === name)).split('\n');
+  expect(row.split(' | ')[2]).toBe(delay);
+});
+
 describe.each(alerts)('$alert', ({ alert, expr, annotations }) => {
   test('uses only metrics and labels that exist', () => {
     expect(findFaults(expr)).toEqual([]);
@@ -143,7 +152,7 @@ function listNames(folder: string): readonly string[] {
 }
 
 test('each runbook and alert test belongs to an existing alert, and no alert is defined twice', () => {
-  expect(listNames('docs/runbooks').toSorted()).toEqual(names.toSorted());
+  expect(listNames('docs/runbooks').toSorted()).toEqual([...names, 'README'].toSorted());
   expect(listNames('test/deploy/alerts').toSorted()).toEqual(names.toSorted());
   expect(new Set(names).size).toBe(names.length);
 });
