@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
+import { renderTable } from '../../../scripts/monitoring/tables.ts';
 import { AUTO_PROTECT_REASONS } from '../../../src/cli/explain/auto-protect.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { DENIALS } from '../../../src/cli/explain/denials.ts';
@@ -62,31 +63,130 @@ In the commands, replace words in capitals, such as NS and POD, with your own na
 | REASON of \`kubectl get etcdguards\`, the most severe first | ${TROUBLE_LINKS.join(', ')} |
 | auto-protect's Events and alert | [${Object.keys(AUTO_PROTECT_REASONS).join(', ')}](auto-protect.md#events) |`;
 
-/** A reason that several sources use has one heading, under the first of them. */
-function getSource(reason: string): string {
-  return EXPLANATIONS.find((one) => one.reason === reason)?.source ?? 'answers and Events';
+type Explanation = (typeof EXPLANATIONS)[number];
+
+/** The reasons that begin with one of these words share most of their text, and get one section. */
+const FAMILIES = ['NotInForce', 'RolloutHeld'];
+
+const NO_ACTION = /^Nothing\. ?/;
+
+const REASONS_ON_PAGE = EXPLAINED_REASONS.filter((reason) => !(reason in AUTO_PROTECT_REASONS));
+
+function listExplanations(reason: string): readonly Explanation[] {
+  return EXPLANATIONS.filter((one) => one.reason === reason);
 }
 
-function formatReason(reason: string, source: string): readonly string[] {
-  const parts = EXPLANATIONS.filter((one) => one.reason === reason).flatMap(
-    ({ outcome, meaning, denialKinds, next }) => [
-      `_${outcome.replace(` (${source})`, '')}_`,
-      ...(denialKinds.length > 0
-        ? [`See [the causes and next steps for each denial message](refused.md#${reason.toLowerCase()}).`]
-        : [meaning, formatBullets(next)]),
-    ],
-  );
+/** A reason that several sources use appears once, under the first of them. */
+function getSource(reason: string): string {
+  return listExplanations(reason)[0]?.source ?? 'answers and Events';
+}
+
+function getFamily(reason: string): string | undefined {
+  return FAMILIES.find((prefix) => reason !== prefix && reason.startsWith(prefix));
+}
+
+function isDenial(reason: string): boolean {
+  return listExplanations(reason).every(({ denialKinds }) => denialKinds.length > 0);
+}
+
+function needsNoAction(reason: string): boolean {
+  return listExplanations(reason).every(({ next }) => next.every((step) => NO_ACTION.test(step)));
+}
+
+/** Names the source only if it is not the one that the section's heading names. */
+function formatOutcome({ reason, outcome }: Explanation): string {
+  return outcome.replace(` (${getSource(reason)})`, '');
+}
+
+/** A row has no heading, so a reason's first row gets the anchor that links expect. */
+function formatFirstCell(explanation: Explanation, text = explanation.reason): string {
+  const { reason } = explanation;
+  return listExplanations(reason)[0] === explanation ? `<a id="${reason.toLowerCase()}"></a>${text}` : text;
+}
+
+function formatDenials(reasons: readonly string[]): readonly string[] {
+  if (reasons.length === 0) return [];
+  const rows = reasons
+    .flatMap(listExplanations)
+    .map((one) => [formatFirstCell(one, linkTo(one.reason, 'refused.md')), formatOutcome(one)]);
+  return [
+    'These reasons deny a request. Each links to the causes and next steps for its denial messages.',
+    renderTable(['reason', 'result'], rows),
+  ];
+}
+
+function formatHarmless(reasons: readonly string[]): readonly string[] {
+  if (reasons.length === 0) return [];
+  const rows = reasons.flatMap(listExplanations).map((one) => {
+    const remarks = one.next.map((step) => addLinks(step.replace(NO_ACTION, '')));
+    return [formatFirstCell(one), formatOutcome(one), [one.meaning, ...remarks].join(' ').trim()];
+  });
+  return ['These reasons need no action:', renderTable(['reason', 'result', 'meaning'], rows)];
+}
+
+function splitSentences({ meaning }: Explanation): readonly string[] {
+  return meaning.split(/(?<=\.) /);
+}
+
+/** Prints what all reasons of the family say once, and the rest in a table. */
+function formatFamily(prefix: string): readonly string[] {
+  const members = EXPLANATIONS.filter(({ reason }) => getFamily(reason) === prefix);
+  const findShared = (list: (one: Explanation) => readonly string[]) =>
+    [...new Set(members.flatMap(list))].filter((text) => members.every((one) => list(one).includes(text)));
+  const sentences = findShared(splitSentences);
+  const steps = findShared(({ next }) => next);
+  const rows = members.map((one) => [
+    formatFirstCell(one),
+    splitSentences(one)
+      .filter((sentence) => !sentences.includes(sentence))
+      .join(' '),
+    addLinks(one.next.filter((step) => !steps.includes(step)).join(' ')),
+  ]);
+  return [
+    `### Reasons that begin with ${prefix}`,
+    ...new Set(members.map((one) => `_${formatOutcome(one)}_`)),
+    renderTable(['reason', 'meaning', 'what to do'], rows),
+    ...(sentences.length + steps.length > 0
+      ? ['For each of these reasons:', formatBullets([...sentences, ...steps])]
+      : []),
+  ];
+}
+
+function formatReason(reason: string): readonly string[] {
+  const parts = listExplanations(reason).flatMap((one) => [
+    `_${formatOutcome(one)}_`,
+    one.meaning,
+    formatBullets(one.next),
+  ]);
   return [`### ${reason}`, ...parts];
 }
 
-test('docs/reasons.md says what explain says, or links to it', async () => {
-  const here = EXPLAINED_REASONS.filter((reason) => !(reason in AUTO_PROTECT_REASONS));
-  const parts = [...new Set(here.map(getSource))].flatMap((source) => [
+function formatSource(source: string): readonly string[] {
+  const reasons = REASONS_ON_PAGE.filter((reason) => getSource(reason) === source);
+  const others = reasons.filter((reason) => !isDenial(reason));
+  const sections = others
+    .filter((reason) => !needsNoAction(reason))
+    .map((reason) => {
+      const family = getFamily(reason);
+      return (family === undefined ? formatReason(reason) : formatFamily(family)).join('\n\n');
+    });
+  return [
     `## In the ${source}`,
-    ...here.filter((reason) => getSource(reason) === source).flatMap((reason) => formatReason(reason, source)),
-  ]);
+    ...formatDenials(reasons.filter(isDenial)),
+    ...formatHarmless(others.filter(needsNoAction)),
+    ...new Set(sections),
+  ];
+}
+
+test('docs/reasons.md says what explain says, or links to it', async () => {
+  const parts = [...new Set(REASONS_ON_PAGE.map(getSource))].flatMap(formatSource);
   const made = `${[INTRODUCTION, ...parts].join('\n\n')}\n`;
   expect(await readPart('reasons.md', /.*/s, made)).toBe(made);
+});
+
+test('docs/reasons.md has exactly one anchor for each reason', async () => {
+  const anchors = (await read('reasons.md')).toLowerCase().match(/(?<=^### )\w+$|(?<=<a id=")\w+/gm) ?? [];
+  expect(anchors.toSorted()).toEqual(REASONS_ON_PAGE.map((reason) => reason.toLowerCase()).toSorted());
 });
 
 test('docs/refused.md says what explain says about each refusal', async () => {
