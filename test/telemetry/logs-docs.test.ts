@@ -11,13 +11,18 @@ import { deadlineReview, deleteReview, evictionReview, imageReview } from '../ha
 
 const ROOT = join(import.meta.dirname, '../..');
 const DOCS = readFileSync(join(ROOT, 'docs/observability.md'), 'utf8');
+const CATALOG = readFileSync(join(ROOT, 'docs/dev/logs.md'), 'utf8');
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
-/** The rows of the tables of one section, cell by cell, without their heads. */
-function parseRows(title: string): readonly (readonly string[])[] {
+function readSection(title: string): string {
   const [, section = ''] = DOCS.split(`\n### ${title}\n`);
   const [body = ''] = section.split(/\n#+ /);
-  return body
+  return body;
+}
+
+/** The rows of the tables in this text, cell by cell, without their heads. */
+function parseRows(text: string): readonly (readonly string[])[] {
+  return text
     .split('\n')
     .filter((line) => line.startsWith('| `') && !line.startsWith('| `msg` |'))
     .map((line) => line.split('|').map((cell) => cell.trim()))
@@ -61,7 +66,7 @@ function collectLogCalls(): ReadonlyMap<string, ReadonlySet<string>> {
   return found;
 }
 
-describe('docs/observability.md', () => {
+describe('the documentation of the log', () => {
   test("lists exactly the fields of a decision's log line", async () => {
     const fields = new Set<string>();
     const reviews: readonly (readonly [unknown, Parameters<typeof loadedGuard>[0]?, Mode?])[] = [
@@ -90,12 +95,18 @@ describe('docs/observability.md', () => {
       });
       await handle(review, { timeoutMs: 10_000, arrivedAtMs: performance.now() });
     }
-    const documented = parseRows('Decisions').flatMap(([cell]) => listQuoted(cell));
+    const documented = parseRows(readSection('Decisions')).flatMap(([cell]) => listQuoted(cell));
     expect([...fields].toSorted()).toStrictEqual([...documented, 'level', 'time', 'msg'].toSorted());
   });
 
   const logged = collectLogCalls();
-  const rows = parseRows('Other messages').map(([messages, levels = '']) => ({
+  const otherDecisions = parseRows(readSection('Decisions about other objects')).flatMap(
+    ([message, levels, , failure]) => [
+      [message, levels],
+      [failure, 'error'],
+    ],
+  );
+  const rows = [...otherDecisions, ...parseRows(CATALOG)].map(([messages, levels = '']) => ({
     messages: listQuoted(messages),
     levels: levels.split(/\W+/),
   }));
