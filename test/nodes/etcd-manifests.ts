@@ -1,8 +1,8 @@
 import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { stringify } from 'yaml';
-import { FOLDER } from './log.ts';
-import { ROOT } from './programs.ts';
+import { ROOT } from '../driver/programs.ts';
+import { getScope } from '../driver/scope.ts';
 
 /** How an etcd differs from deploy/etcd with one member on each node. */
 export interface EtcdVariant {
@@ -46,7 +46,7 @@ function chooseImage(): object[] {
 
 /** Writes a kustomization of etcd for a namespace, and returns its folder. */
 export function writeKustomization(namespace: string, { withoutBudget }: EtcdVariant): string {
-  const folder = join(realpathSync(FOLDER), namespace);
+  const folder = join(realpathSync(getScope().directory), 'etcd');
   // kustomize takes no absolute paths.
   const locate = (path: string): string => relative(folder, join(ROOT, path));
   const kustomization = {

@@ -1,21 +1,25 @@
-import { once } from 'node:events';
-import { rmSync } from 'node:fs';
-import { Cluster } from '../restore-judge/cluster.ts';
-import { pinContext } from './context.ts';
-import { FOLDER, LOG_FILE } from './log.ts';
+import { parseArgs } from 'node:util';
+import { Cluster } from '../driver/cluster.ts';
+import { addToPath, findProgram, pinContext, quote } from '../driver/context.ts';
+import { choose, parseCount, runSuite, UsageError, type Plan } from '../driver/suite.ts';
 import { Nodes } from './nodes.ts';
-import { parseOptions, USAGE, type Options } from './options.ts';
+import { installCommand } from './repair-terminal.ts';
 import { Runner } from './runner.ts';
 import type { Scenario } from './scenario.ts';
+import { SCENARIOS } from './scenarios/all.ts';
 
-const EXIT = { passed: 0, failed: 1, usage: 2, interrupted: 130 };
+const USAGE = `npm run nodes -- --context NAME [--times N] [SCENARIO...]
 
-const print = (line: string): unknown => process.stdout.write(`${line}\n`);
-const getMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+It drains and powers off the nodes of that cluster, so use a throwaway one.
+NODE_COMMAND names the command that stops and starts a node: see test/nodes/README.md.
+
+Scenarios (by default, all):
+${SCENARIOS.map(({ name }) => `  ${name}`).join('\n')}`;
 
 /** Checks all that can be checked before the cluster is changed. */
-async function setUp({ context, nodeCommand, scenarios }: Options): Promise<Runner> {
+async function connect(context: string, nodeCommand: string, scenarios: readonly Scenario[]): Promise<Runner> {
   await pinContext(context);
+  addToPath('helm', `exec ${quote(await findProgram('helm'))} "$@"`);
   const cluster = await Cluster.connect();
   const nodes = await Nodes.find(cluster, nodeCommand);
   for (const { name, spareNodes = 0 } of scenarios) {
@@ -26,50 +30,22 @@ async function setUp({ context, nodeCommand, scenarios }: Options): Promise<Runn
   return new Runner(cluster, nodes);
 }
 
-async function runAll(runner: Runner, scenarios: readonly Scenario[]): Promise<number> {
-  let failed = 0;
-  for (const scenario of scenarios) {
-    const startMs = performance.now();
-    const getSeconds = (): number => Math.round((performance.now() - startMs) / 1000);
-    try {
-      const summary = await runner.run(scenario);
-      print(`ok   ${scenario.name} (${getSeconds()} s): ${summary}`);
-    } catch (error) {
-      failed++;
-      print(`FAIL ${scenario.name} (${getSeconds()} s): ${getMessage(error)}`);
-    }
-  }
-  await runner.close();
-  print(`${scenarios.length - failed} passed, ${failed} failed in ${Math.round(process.uptime())} s`);
-  return failed === 0 ? EXIT.passed : EXIT.failed;
+async function plan(args: string[]): Promise<Plan> {
+  const { values, positionals } = parseArgs({
+    args,
+    allowPositionals: true,
+    options: { context: { type: 'string' }, times: { type: 'string', default: '1' } },
+  });
+  const nodeCommand = process.env['NODE_COMMAND'];
+  const scenarios = choose(SCENARIOS, positionals);
+  const length = parseCount('--times', values.times);
+  if (!values.context) throw new UsageError('--context is missing');
+  if (!nodeCommand) throw new UsageError('NODE_COMMAND is not set');
+  const runner = await connect(values.context, nodeCommand, scenarios).catch((error: unknown) => {
+    throw new UsageError(error instanceof Error ? error.message : String(error));
+  });
+  await installCommand();
+  return { tasks: scenarios.flatMap((scenario) => Array.from({ length }, () => runner.createTask(scenario))) };
 }
 
-async function runUntilInterrupted(runner: Runner, scenarios: readonly Scenario[]): Promise<number> {
-  print(`log: ${LOG_FILE}`);
-  const interrupts = ['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name).then(() => EXIT.interrupted));
-  const code = await Promise.race([runAll(runner, scenarios), ...interrupts]);
-  if (code === EXIT.interrupted) await runner.cleanUp();
-  return code;
-}
-
-async function main(args: string[]): Promise<number> {
-  if (args.includes('--help')) {
-    print(USAGE);
-    return EXIT.passed;
-  }
-  let options: Options;
-  let runner: Runner;
-  try {
-    options = parseOptions(args, process.env);
-    runner = await setUp(options);
-  } catch (error) {
-    process.stderr.write(`${getMessage(error)}\n\n${USAGE}\n`);
-    return EXIT.usage;
-  }
-  return runUntilInterrupted(runner, options.scenarios);
-}
-
-const exitCode = await main(process.argv.slice(2));
-const keepsLog = exitCode === EXIT.failed || exitCode === EXIT.interrupted || process.env['KEEP_LOG'];
-if (!keepsLog) rmSync(FOLDER, { recursive: true });
-process.exit(exitCode);
+await runSuite({ usage: USAGE, exitCodeAfterSignal: 130, plan });

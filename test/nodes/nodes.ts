@@ -1,7 +1,7 @@
 import type { V1Node, V1NodeList } from '@kubernetes/client-node';
-import type { Cluster } from '../restore-judge/cluster.ts';
-import { run } from './programs.ts';
-import { waitUntil } from './wait.ts';
+import type { Cluster } from '../driver/cluster.ts';
+import { run } from '../driver/programs.ts';
+import { waitUntil } from '../driver/wait.ts';
 
 const WORKERS = '/api/v1/nodes?labelSelector=!node-role.kubernetes.io/control-plane';
 

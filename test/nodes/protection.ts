@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { MEMBERS } from './etcd.ts';
-import { log } from './log.ts';
+import { MEMBERS } from '../driver/etcd.ts';
+import { log } from '../driver/scope.ts';
+import { waitUntil } from '../driver/wait.ts';
 import type { Stage } from './scenario.ts';
-import { waitUntil } from './wait.ts';
 
 /** `unanswered` is the API server's refusal when no replica answers it. */
 export type Verdict = 'allowed' | 'denied' | 'unanswered';

@@ -1,9 +1,9 @@
-import type { Cluster } from '../restore-judge/cluster.ts';
+import type { Cluster } from '../driver/cluster.ts';
+import type { Etcd } from '../driver/etcd.ts';
+import type { Writer } from '../driver/writer.ts';
 import type { EtcdVariant } from './etcd-manifests.ts';
-import type { Etcd } from './etcd.ts';
-import type { Guard } from './guard.ts';
+import type { GuardOnNodes } from './guard.ts';
 import type { Nodes } from './nodes.ts';
-import type { Writer } from './writer.ts';
 
 /**
  * What a scenario begins with: a new, healthy etcd with one member on each active node, a client that is writing, and
@@ -12,7 +12,7 @@ import type { Writer } from './writer.ts';
 export interface Stage {
   readonly cluster: Cluster;
   readonly nodes: Nodes;
-  readonly guard: Guard;
+  readonly guard: GuardOnNodes;
   readonly etcd: Etcd;
   readonly writer: Writer;
 }

@@ -1,20 +1,13 @@
-import type { V1Container, V1ContainerStatus, V1Pod, V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
+import type { V1Container, V1ContainerStatus, V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { parse, parseAllDocuments } from 'yaml';
-import { until } from '../harness/processes/until.ts';
-import { PATIENT, type Cluster } from './cluster.ts';
+import type { Cluster } from '../driver/cluster.ts';
+import { decode, encode, Etcd, MEMBERS } from '../driver/etcd.ts';
+import { waitUntil } from '../driver/wait.ts';
 import type { Contents } from './promises.ts';
 
-export const MEMBERS = ['etcd-0', 'etcd-1', 'etcd-2'];
 export const BUSYBOX_IMAGE = process.env['BUSYBOX_IMAGE'] ?? 'busybox:1.37-musl';
-
-interface Answer {
-  readonly header: { readonly cluster_id: string; readonly member_id: string };
-  readonly leader?: string;
-  readonly kvs?: readonly { readonly key: string; readonly value?: string }[];
-  readonly dbSize?: string;
-}
 
 /** How an etcd differs from deploy/etcd. */
 export interface Variant {
@@ -24,8 +17,6 @@ export interface Variant {
   readonly probes?: Pick<V1Container, 'livenessProbe' | 'startupProbe'>;
 }
 
-export const encode = (text: string): string => Buffer.from(text).toString('base64');
-const decode = (text = ''): string => Buffer.from(text, 'base64').toString();
 const readManifest = (name: string): string =>
   readFileSync(new URL(`../../deploy/etcd/${name}`, import.meta.url), 'utf8').replaceAll('  namespace: etcd\n', '');
 
@@ -49,22 +40,11 @@ function buildStatefulSet({ env = {}, memoryLimit = '2Gi', pod, probes }: Varian
 }
 
 /** The StatefulSet of deploy/etcd in a namespace of its own, as its clients and its owner see it. */
-export class Etcd {
-  readonly cluster: Cluster;
-  readonly namespace: string;
-  readonly path: string;
-  readonly statefulSetPath: string;
-  readonly pods: ReadonlyMap<string | undefined, V1Pod>;
-  readonly #guardsPath: string;
+export class JudgedEtcd extends Etcd {
   #variant: Variant = {};
 
   constructor(cluster: Cluster, name: string) {
-    this.cluster = cluster;
-    this.namespace = `judge-${name}-${randomBytes(2).toString('hex')}`;
-    this.path = `/api/v1/namespaces/${this.namespace}`;
-    this.statefulSetPath = `/apis/apps/v1/namespaces/${this.namespace}/statefulsets/etcd`;
-    this.#guardsPath = `/apis/etcd-guard.io/v1alpha1/namespaces/${this.namespace}/etcdguards`;
-    this.pods = cluster.watchPods(this.namespace);
+    super(cluster, `judge-${name}-${randomBytes(2).toString('hex')}`);
   }
 
   async createNamespace(): Promise<void> {
@@ -78,28 +58,13 @@ export class Etcd {
     const [service] = parseAllDocuments(readManifest('20-services.yaml'));
     await this.cluster.apply(`${this.path}/services/etcd`, service?.toJS());
     await this.applyStatefulSet();
-    await until('the rollout ends', () => this.#isRolledOut(), PATIENT);
+    await waitUntil('the rollout ends', () => this.#isRolledOut());
     await this.readAll();
-    await until('an EtcdGuard is created', async () => (await this.#listGuards()).length > 0, PATIENT);
+    await waitUntil('an EtcdGuard is created', () => this.readGuard());
   }
 
   async applyStatefulSet(): Promise<void> {
     await this.cluster.apply(this.statefulSetPath, buildStatefulSet(this.#variant));
-  }
-
-  async remove(): Promise<void> {
-    const attempt = async (): Promise<unknown> => {
-      for (const name of await this.#listGuards()) {
-        await this.cluster.patch(`${this.#guardsPath}/${name}`, { spec: { policy: { deletionProtection: false } } });
-      }
-      return this.cluster.request('DELETE', this.path);
-    };
-    await until(`${this.namespace} is deleted`, attempt, PATIENT);
-  }
-
-  /** Calls etcd's JSON gateway. */
-  ask(member: string, method: string, body: object): Promise<Answer> {
-    return this.cluster.request('POST', `${this.path}/pods/${member}:2379/proxy/v3/${method}`, body);
   }
 
   /** Waits until each member answers a linearizable read, and returns the keys that begin with a small letter. */
@@ -109,11 +74,7 @@ export class Etcd {
       const values = new Map(kvs.map(({ key, value }) => [decode(key), decode(value)]));
       return { member, clusterId: header.cluster_id, values };
     };
-    return Promise.all(MEMBERS.map((member) => until(`${member} serves`, () => read(member), PATIENT)));
-  }
-
-  isRunning(member: string): boolean {
-    return this.#getStatus(member)?.state?.running !== undefined;
+    return Promise.all(MEMBERS.map((member) => waitUntil(`${member} serves`, () => read(member))));
   }
 
   /** Returns a function that lists the members that run now, and have stopped or restarted by then. */
@@ -131,10 +92,5 @@ export class Etcd {
     const { metadata, status } = await this.cluster.request<V1StatefulSet>('GET', this.statefulSetPath);
     const isUpdated = status?.observedGeneration === metadata?.generation && status?.updatedReplicas === MEMBERS.length;
     return isUpdated && MEMBERS.every((member) => this.isRunning(member));
-  }
-
-  async #listGuards(): Promise<string[]> {
-    const { items } = await this.cluster.request<{ items: { metadata: { name: string } }[] }>('GET', this.#guardsPath);
-    return items.map(({ metadata }) => metadata.name);
   }
 }

@@ -1,17 +1,24 @@
-import type { V1StatefulSet } from '@kubernetes/client-node';
+import type { V1Scale, V1StatefulSet } from '@kubernetes/client-node';
 import { setTimeout as delay } from 'node:timers/promises';
-import { until } from '../harness/processes/until.ts';
-import { PATIENT } from './cluster.ts';
-import type { Invocation } from './command.ts';
-import { MEMBERS, type Etcd } from './etcd.ts';
+import type { Cluster } from '../driver/cluster.ts';
+import { MEMBERS } from '../driver/etcd.ts';
+import type { Invocation } from '../driver/programs.ts';
+import { defer, runInNestedScope } from '../driver/scope.ts';
+import { waitUntil } from '../driver/wait.ts';
+import type { JudgedEtcd } from './etcd.ts';
 import type { Plan } from './plan.ts';
 import { fillVolume } from './volumes.ts';
 
 /** How long a volume stays full, or etcd-guard down, if the command waits for that to end. */
 const OUTAGE_MS = 20_000;
 
+const GUARD_SCALE = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard/scale';
+
+/** Read only once: a later run could find etcd-guard stopped by another run. */
+let guardScale: Promise<V1Scale> | undefined;
+
 /** Waits for the moment of the fault. Returns false if the restore has ended before it. */
-export async function awaitMoment(etcd: Etcd, plan: Plan, restore: Invocation): Promise<boolean> {
+export async function awaitMoment(etcd: JudgedEtcd, plan: Plan, restore: Invocation): Promise<boolean> {
   const watched = plan.source === 'survivor' ? [plan.member] : MEMBERS;
   const listStopped = etcd.trackRestarts();
   const findStopped = (): string[] => listStopped().filter((member) => watched.includes(member));
@@ -21,28 +28,28 @@ export async function awaitMoment(etcd: Etcd, plan: Plan, restore: Invocation): 
     allStopped: () => findStopped().length === watched.length,
     oneStarted: () => findStopped().some((member) => etcd.isRunning(member)),
   }[plan.moment];
-  await until(plan.moment, () => restore.hasEnded() || isReached(), { ...PATIENT, intervalMs: 50 });
-  await Promise.race([delay(plan.delayMs), restore.exitCode]);
-  return !restore.hasEnded();
+  await waitUntil(plan.moment, () => restore.hasEnded || isReached(), { intervalMs: 50 });
+  await Promise.race([delay(plan.delayMs), restore.outcome]);
+  return !restore.hasEnded;
 }
 
-async function deletePod({ cluster, path, pods }: Etcd, member: string): Promise<void> {
+async function deletePod({ cluster, path, pods }: JudgedEtcd, member: string): Promise<void> {
   const uid = pods.get(member)?.metadata?.uid;
   const annotations = { 'etcd-guard.io/break-glass': 'a fault of the judge' };
   const attempt = async (): Promise<unknown> => {
     await cluster.patch(`${path}/pods/${member}`, { metadata: { annotations } });
     return cluster.request('DELETE', `${path}/pods/${member}`);
   };
-  await until(`${member} is deleted`, attempt, PATIENT);
+  await waitUntil(`${member} is deleted`, attempt);
   const isBack = (): boolean => {
     const { metadata, status } = pods.get(member) ?? {};
     return metadata?.uid !== uid && status?.podIP !== undefined;
   };
-  await until(`${member} is back`, isBack, PATIENT);
+  await waitUntil(`${member} is back`, isBack);
 }
 
 /** Applies it on the server's side, and drops the annotations of kubectl's own field managers, as Flux does. */
-async function applyAgain(etcd: Etcd): Promise<void> {
+async function applyAgain(etcd: JudgedEtcd): Promise<void> {
   const { metadata } = await etcd.cluster.request<V1StatefulSet>('GET', etcd.statefulSetPath);
   const byHand = JSON.stringify(metadata?.managedFields?.filter(({ manager }) => manager?.startsWith('kubectl')));
   const dropped = Object.keys(metadata?.annotations ?? {}).filter((name) => byHand.includes(`"f:${name}"`));
@@ -51,14 +58,26 @@ async function applyAgain(etcd: Etcd): Promise<void> {
   await etcd.applyStatefulSet();
 }
 
+async function withoutGuard(cluster: Cluster, work: () => Promise<unknown>): Promise<void> {
+  const { spec } = await (guardScale ??= cluster.request<V1Scale>('GET', GUARD_SCALE));
+  await runInNestedScope('outage', async () => {
+    defer(() => cluster.patch(GUARD_SCALE, { spec }));
+    await cluster.patch(GUARD_SCALE, { spec: { replicas: 0 } });
+    // Otherwise the replicas would go on answering during their shutdown delay.
+    const replicas = '/api/v1/namespaces/etcd-guard/pods?labelSelector=app.kubernetes.io/name=etcd-guard';
+    await cluster.request('DELETE', replicas, { gracePeriodSeconds: 0 });
+    await work();
+  });
+}
+
 /** Causes the fault, and returns when it is over. */
 export async function inject(
-  etcd: Etcd,
+  etcd: JudgedEtcd,
   plan: Plan,
   restore: Invocation,
   runSecond: () => Promise<void>,
 ): Promise<unknown> {
-  const awaitOutage = (): Promise<unknown> => Promise.race([restore.exitCode, delay(OUTAGE_MS)]);
+  const awaitOutage = (): Promise<unknown> => Promise.race([restore.outcome, delay(OUTAGE_MS)]);
   switch (plan.fault) {
     case 'killed':
       return restore.kill(plan.signal);
@@ -74,8 +93,6 @@ export async function inject(
       return free();
     }
     case 'guardStops':
-      await etcd.cluster.stopGuard();
-      await awaitOutage();
-      return etcd.cluster.startGuard();
+      return withoutGuard(etcd.cluster, awaitOutage);
   }
 }

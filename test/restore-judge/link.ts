@@ -1,11 +1,10 @@
-import { execa } from 'execa';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer, connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
-import { KUBECTL, KUBECTL_ARGUMENTS } from './cluster.ts';
+import { QUIET, run } from '../driver/programs.ts';
 
 /** The user's connection to the API server: a proxy on loopback that counts the bytes, and limits their rate. */
 export class Link {
@@ -21,8 +20,8 @@ export class Link {
 
   /** Writes a kubeconfig into the folder, and returns the variables that lead the command through this link. */
   async open(folder: string): Promise<Record<string, string>> {
-    const view = await execa(KUBECTL, [...KUBECTL_ARGUMENTS, 'config', 'view', '--minify', '--flatten', '-o', 'json']);
-    const config = JSON.parse(view.stdout);
+    const view = await run('kubectl', ['config', 'view', '--flatten', '-o', 'json'], QUIET);
+    const config = JSON.parse(view);
     const [{ cluster }] = config.clusters;
     const url = new URL(cluster.server);
     const { hostname, port } = url;

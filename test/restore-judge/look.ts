@@ -1,4 +1,4 @@
-import type { Invocation } from './command.ts';
+import type { Invocation } from '../driver/programs.ts';
 import { expectEveryWrite, findDifferences, hold, type Span } from './promises.ts';
 import type { Site } from './site.ts';
 
@@ -8,7 +8,7 @@ export async function look({ etcd, writer }: Site, start: () => Invocation): Pro
   writer.start();
   await writer.awaitWrite();
   const fromMs = performance.now();
-  const code = await start().exitCode;
+  const { exitCode: code } = await start().outcome;
   const toMs = performance.now();
   await writer.awaitWrite();
   await writer.stop();

@@ -1,10 +1,10 @@
 import { execa } from 'execa';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { until } from '../harness/processes/until.ts';
-import { PATIENT } from './cluster.ts';
-import type { Invocation } from './command.ts';
-import { encode, MEMBERS, type Etcd } from './etcd.ts';
+import { encode, MEMBERS } from '../driver/etcd.ts';
+import type { Invocation } from '../driver/programs.ts';
+import { waitUntil } from '../driver/wait.ts';
+import type { JudgedEtcd } from './etcd.ts';
 import { look } from './look.ts';
 import { hold } from './promises.ts';
 import type { Site, Sites } from './site.ts';
@@ -25,7 +25,7 @@ interface Timing {
 async function timeRestore({ command, writer }: Site): Promise<Timing> {
   writer.start();
   const startMs = performance.now();
-  const code = await command.start(['--from', 'etcd-0', '--force', '--yes']).exitCode;
+  const code = await command.run(['--from', 'etcd-0', '--force', '--yes']);
   const commandMs = performance.now() - startMs;
   hold('exitCodes', [code !== 0 && `the restore ended with ${code}`]);
   await writer.awaitWrite();
@@ -40,7 +40,11 @@ function formatMedian(timings: readonly Timing[], field: keyof Timing): string {
 }
 
 /** Each round has an etcd of its own, since the kubelet's back-off remembers an earlier restore. */
-async function measureDowntime(sites: Sites, name: string, install: (etcd: Etcd) => Promise<void>): Promise<string> {
+async function measureDowntime(
+  sites: Sites,
+  name: string,
+  install: (etcd: JudgedEtcd) => Promise<void>,
+): Promise<string> {
   const timings: Timing[] = [];
   for (const round of ROUNDS) {
     timings.push(await sites.use(`${name}-${round}`, (site) => install(site.etcd).then(() => timeRestore(site))));
@@ -49,14 +53,14 @@ async function measureDowntime(sites: Sites, name: string, install: (etcd: Etcd)
 }
 
 /** The limit is set afterwards, since etcd keeps its latest writes in memory, and these are large. */
-async function installLarge(etcd: Etcd): Promise<void> {
+async function installLarge(etcd: JudgedEtcd): Promise<void> {
   const { keys, keysPerWrite, valueBytes, memoryLimit } = LARGE;
   await etcd.install({ env: { ETCD_MAX_TXN_OPS: String(keysPerWrite), ETCD_SNAPSHOT_COUNT: '10' } });
   for (let first = 0; first < keys; first += keysPerWrite) {
     const success = Array.from({ length: keysPerWrite }, (_, index) => ({
       request_put: { key: encode(`/large/${first + index}`), value: randomBytes(valueBytes).toString('base64') },
     }));
-    await until('etcd takes the keys', () => etcd.ask('etcd-0', 'kv/txn', { success }), PATIENT);
+    await waitUntil('etcd takes the keys', () => etcd.ask('etcd-0', 'kv/txn', { success }));
   }
   await etcd.install({ memoryLimit });
 }
@@ -64,7 +68,7 @@ async function installLarge(etcd: Etcd): Promise<void> {
 /** Samples the resident memory of the command's largest process. */
 async function measurePeakMib(invocation: Invocation): Promise<number> {
   let peakKib = 0;
-  while (!invocation.hasEnded()) {
+  while (!invocation.hasEnded) {
     const { stdout } = await execa('ps', ['-A', '-o', 'pgid=', '-o', 'rss=']);
     for (const [, group, kib] of stdout.matchAll(/(\d+) +(\d+)/g)) {
       if (Number(group) === invocation.pid) peakKib = Math.max(peakKib, Number(kib));
@@ -107,7 +111,7 @@ async function measureCrashing(sites: Sites): Promise<string> {
   return `the first write comes ${formatMedian(await Promise.all(rounds), 'downMs')} after the command's start`;
 }
 
-async function installSmall(etcd: Etcd): Promise<void> {
+async function installSmall(etcd: JudgedEtcd): Promise<void> {
   await etcd.install({});
   await etcd.ask('etcd-0', 'kv/put', { key: encode('kept') });
 }
@@ -117,7 +121,7 @@ async function saveFromFullVolume({ etcd, command }: Site): Promise<string> {
   await installSmall(etcd);
   await fillVolume(etcd, 'etcd-0');
   const before = await listFiles(etcd, 'etcd-0');
-  const code = await command.start(['--from', 'etcd-0', '--save', 'saved.db']).exitCode;
+  const code = await command.run(['--from', 'etcd-0', '--save', 'saved.db']);
   const left = (await listFiles(etcd, 'etcd-0')).filter((name) => !before.includes(name));
   hold('exitCodes', [code !== 1 && `--save ended with ${code}`]);
   hold('looking', [left.length > 0 && `it has left ${left.join(' ')} on the volume`]);

@@ -1,5 +1,5 @@
 import { Dice } from '../chaos/dice.ts';
-import { MEMBERS } from './etcd.ts';
+import { MEMBERS } from '../driver/etcd.ts';
 
 const FAULTS = ['guardStops', 'killed', 'podDeleted', 'secondRun', 'volumeFills', 'appliedAgain'] as const;
 /** What anybody can see of a restore, each with the longest delay of a fault after it. */

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import type { Write } from '../driver/writer.ts';
 import { expectEveryWrite, expectSnapshot, expectWritesTo, findDifferences } from './promises.ts';
-import type { Contents, Write } from './promises.ts';
+import type { Contents } from './promises.ts';
 
 const WRITES: Write[] = [
   { key: 'before', value: 'v', sentMs: 1, acknowledged: { clusterId: 'old', atMs: 2 } },

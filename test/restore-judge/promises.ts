@@ -1,3 +1,5 @@
+import type { Write } from '../driver/writer.ts';
+
 export const PROMISES = {
   looking: 'Looking harms nothing',
   originals: 'The originals survive',
@@ -11,15 +13,7 @@ export class BrokenPromise extends Error {}
 /** Throws if anything speaks against the promise. */
 export function hold(promise: keyof typeof PROMISES, findings: readonly (string | false)[]): void {
   const found = findings.filter((finding) => finding !== false);
-  if (found.length > 0) throw new BrokenPromise(`${PROMISES[promise]}: ${found.join('; ')}`);
-}
-
-export interface Write {
-  readonly key: string;
-  readonly value: string;
-  readonly sentMs: number;
-  /** Each restore founds a cluster with a new id, so the id tells which data took the write. */
-  acknowledged?: { readonly clusterId: string; readonly atMs: number };
+  if (found.length > 0) throw new BrokenPromise(`BROKEN ${PROMISES[promise]}: ${found.join('; ')}`);
 }
 
 export interface Contents {

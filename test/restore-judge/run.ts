@@ -1,4 +1,5 @@
-import { MEMBERS } from './etcd.ts';
+import { MEMBERS } from '../driver/etcd.ts';
+import { log } from '../driver/scope.ts';
 import { awaitMoment, inject } from './faults.ts';
 import { look } from './look.ts';
 import type { Plan } from './plan.ts';
@@ -54,13 +55,13 @@ export class Run {
 
   #note(event: string): void {
     this.#story.push(event);
-    this.#site.command.log(`--- ${event}`);
+    log(`--- ${event}`);
   }
 
   async #prepare(): Promise<Span> {
     const { etcd, command } = this.#site;
     const { source, member } = this.#plan;
-    command.log(JSON.stringify(this.#plan));
+    log(JSON.stringify(this.#plan));
     await createVolumes(etcd);
     await etcd.install(VARIANT);
     await markOriginals(etcd);
@@ -82,12 +83,12 @@ export class Run {
     const isInTime = await awaitMoment(etcd, this.#plan, restore);
     this.#note(isInTime ? `${fault} after ${moment}` : `too quick for ${fault}`);
     const runSecond = async (): Promise<void> => {
-      const code = await command.start(secondRun === 'same' ? this.#flags : []).exitCode;
+      const code = await command.run(secondRun === 'same' ? this.#flags : []);
       this.#note(`second run (${secondRun}): ${code}`);
       if (secondRun === 'same' && code === EXIT.done) this.#restores++;
     };
     if (isInTime) await inject(etcd, this.#plan, restore, runSecond);
-    const code = await restore.exitCode;
+    const { exitCode: code } = await restore.outcome;
     this.#note(`exit: ${code ?? 'none'}`);
     // Of two runs that start together, either may get its turn.
     if (code !== EXIT.done && this.#restores > 0 && moment === 'begun') return EXIT.done;
@@ -112,7 +113,7 @@ export class Run {
   }
 
   async #goOn(): Promise<void> {
-    const code = await this.#site.command.start(this.#flags).exitCode;
+    const code = await this.#site.command.run(this.#flags);
     this.#note(`again: ${code}`);
     hold('exitCodes', [code !== EXIT.done && `after the fault was over, the command ended with ${code}`]);
     this.#restores++;
@@ -122,7 +123,7 @@ export class Run {
     const { etcd, command, writer } = this.#site;
     if (this.#plan.source === 'survivor') await mendCrashes(etcd);
     writer.start();
-    const code = await command.start(['--undo', '--yes']).exitCode;
+    const code = await command.run(['--undo', '--yes']);
     this.#note(`undo: ${code}`);
     hold('exitCodes', [!allowed.includes(code) && `the undo ended with ${code}`]);
     hold('originals', await this.#compare(expectWritesTo(this.#original)));

@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { until } from '../harness/processes/until.ts';
-import { PATIENT } from './cluster.ts';
-import { encode, MEMBERS, type Etcd, type Variant } from './etcd.ts';
+import { encode, MEMBERS } from '../driver/etcd.ts';
+import { waitUntil } from '../driver/wait.ts';
+import type { JudgedEtcd, Variant } from './etcd.ts';
 import { Link } from './link.ts';
 import { expectEveryWrite, findDifferences, hold } from './promises.ts';
 import type { Site, Sites } from './site.ts';
@@ -32,8 +32,8 @@ const RESTARTS_WITHOUT_QUORUM: Variant = {
 const formatMegabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`;
 
 /** Writes 100 small keys, and a database of that size. */
-async function fill(etcd: Etcd, megabytes: number, walMegabytes: number, variant: Variant = {}): Promise<void> {
-  const send = (body: object) => until('etcd takes the write', () => etcd.ask('etcd-0', 'kv/txn', body), PATIENT);
+async function fill(etcd: JudgedEtcd, megabytes: number, walMegabytes: number, variant: Variant = {}): Promise<void> {
+  const send = (body: object) => waitUntil('etcd takes the write', () => etcd.ask('etcd-0', 'kv/txn', body));
   await createVolumes(etcd);
   await etcd.install({ ...variant, env: { ETCD_HEARTBEAT_INTERVAL: '300', ETCD_ELECTION_TIMEOUT: '3000' } });
   await send({ success: Array.from({ length: 100 }, (_, key) => ({ request_put: { key: encode(`/small/${key}`) } })) });
@@ -45,7 +45,7 @@ async function fill(etcd: Etcd, megabytes: number, walMegabytes: number, variant
 }
 
 async function runThrough({ command }: Site, link: Link, flags: readonly string[]): Promise<void> {
-  const code = await command.start(flags, await link.open(command.folder)).exitCode.finally(() => link.close());
+  const code = await command.run(flags, await link.open(command.directory)).finally(() => link.close());
   hold('exitCodes', [code !== 0 && `the command ended with ${code}`]);
 }
 
@@ -82,7 +82,7 @@ async function saveSlowly(site: Site): Promise<string> {
   await fill(site.etcd, 30, 30);
   const link = new Link(SLOW_MEGABITS);
   await runThrough(site, link, ['--from', 'etcd-0', '--save', 'saved.db']);
-  const [bytes, { size }] = [link.countBytes(0, Infinity), statSync(join(site.command.folder, 'saved.db'))];
+  const [bytes, { size }] = [link.countBytes(0, Infinity), statSync(join(site.command.directory, 'saved.db'))];
   const summary = `--save of ${formatMegabytes(size)} moves ${formatMegabytes(bytes)} at ${SLOW_MEGABITS} Mbit/s`;
   if (bytes > 1.5 * size) throw new Error(`${summary}, so it has started over`);
   return summary;
@@ -94,10 +94,10 @@ async function saveRestartingMember(site: Site): Promise<string> {
   await fill(etcd, 30, 30, RESTARTS_WITHOUT_QUORUM);
   await crashMembers(etcd, MEMBERS.slice(1));
   const listRestarted = etcd.trackRestarts();
-  await until('etcd-0 restarts', () => listRestarted().includes('etcd-0') && etcd.isRunning('etcd-0'), PATIENT);
+  await waitUntil('etcd-0 restarts', () => listRestarted().includes('etcd-0') && etcd.isRunning('etcd-0'));
   const link = new Link(SLOW_MEGABITS);
   await runThrough(site, link, ['--from', 'etcd-0', '--save', 'saved.db']);
-  const [bytes, { size }] = [link.countBytes(0, Infinity), statSync(join(command.folder, 'saved.db'))];
+  const [bytes, { size }] = [link.countBytes(0, Infinity), statSync(join(command.directory, 'saved.db'))];
   const summary = `--save of ${formatMegabytes(size)} moves ${formatMegabytes(bytes)} at ${SLOW_MEGABITS} Mbit/s`;
   // The files go down and up, and the snapshot comes down.
   if (bytes > 2 * MAX_FILES_BYTES + 1.5 * size) throw new Error(`${summary}, so it has started over`);

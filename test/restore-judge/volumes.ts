@@ -1,7 +1,8 @@
 import type { V1Namespace, V1Pod } from '@kubernetes/client-node';
-import { until } from '../harness/processes/until.ts';
-import { PATIENT } from './cluster.ts';
-import { BUSYBOX_IMAGE, encode, MEMBERS, type Etcd } from './etcd.ts';
+import { encode, MEMBERS } from '../driver/etcd.ts';
+import { attempt, kubectl } from '../driver/programs.ts';
+import { waitUntil } from '../driver/wait.ts';
+import { BUSYBOX_IMAGE, type JudgedEtcd } from './etcd.ts';
 
 const KUBELET_DIR = process.env['KUBELET_DIR'] ?? '/var/lib/kubelet';
 const SIZE_MIB = 1024;
@@ -34,10 +35,10 @@ const HOLDER: V1Pod = {
  * Gives each member a small filesystem of its own, so that filling it fills no node's disk. They are the in-memory
  * emptyDirs of one pod, through which the judge also sees the files while the members are down.
  */
-export async function createVolumes({ cluster, namespace, path, pods }: Etcd): Promise<void> {
+export async function createVolumes({ cluster, namespace, path, pods }: JudgedEtcd): Promise<void> {
   await cluster.apply(`${path}/pods/volumes`, HOLDER);
   const findHolder = (): V1Pod | undefined => [...pods.values()].find(({ status }) => status?.phase === 'Running');
-  const { metadata, spec } = await until('the pod of the volumes runs', findHolder, PATIENT);
+  const { metadata, spec } = await waitUntil('the pod of the volumes runs', findHolder);
   const owner = await cluster.request<V1Namespace>('GET', path);
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Namespace', name: namespace, uid: owner.metadata?.uid }];
   const node = { key: 'kubernetes.io/hostname', operator: 'In', values: [spec?.nodeName] };
@@ -62,48 +63,47 @@ export async function createVolumes({ cluster, namespace, path, pods }: Etcd): P
   }
 }
 
-function runOnVolumes({ cluster, namespace }: Etcd, script: string): Promise<string> {
-  return cluster.exec(namespace, 'volumes', ['/bin/busybox', 'sh', '-ec', `cd /volumes; ${script}`]);
+function runOnVolumes({ namespace }: JudgedEtcd, script: string): Promise<string> {
+  return kubectl('exec', '-n', namespace, 'volumes', '--', '/bin/busybox', 'sh', '-ec', `cd /volumes; ${script}`);
 }
 
 /** Returns the function that frees the space again. */
-export async function fillVolume(etcd: Etcd, member: string): Promise<() => Promise<unknown>> {
+export async function fillVolume(etcd: JudgedEtcd, member: string): Promise<() => Promise<unknown>> {
   const fill = `dd if=/dev/zero of=${member}/ballast bs=1M count=${SIZE_MIB}`;
   await runOnVolumes(etcd, `${fill} 2>&1 | grep 'No space'`);
   return () => runOnVolumes(etcd, `rm ${member}/ballast`);
 }
 
 /** Lists the names at the top of a member's volume. */
-export async function listFiles(etcd: Etcd, member: string): Promise<string[]> {
+export async function listFiles(etcd: JudgedEtcd, member: string): Promise<string[]> {
   return (await runOnVolumes(etcd, `ls -A ${member}`)).split('\n');
 }
 
 /** Kills the members. etcd does not start while its data directory has a folder `proxy`. */
-export async function crashMembers(etcd: Etcd, members: readonly string[]): Promise<void> {
+export async function crashMembers(etcd: JudgedEtcd, members: readonly string[]): Promise<void> {
   const listStopped = etcd.trackRestarts();
   const busybox = '/var/lib/etcd/busybox';
   await runOnVolumes(etcd, members.map((member) => `cp /bin/busybox ${member}; mkdir ${member}/data/proxy`).join(';'));
   for (const member of members) {
     // The exec may end with its container.
-    await etcd.cluster
-      .exec(etcd.namespace, member, [busybox, 'sh', '-c', `kill -9 $(${busybox} pidof etcd)`])
-      .catch(String);
+    const kill = [busybox, 'sh', '-c', `kill -9 $(${busybox} pidof etcd)`];
+    await attempt('kubectl', ['exec', '-n', etcd.namespace, member, '--', ...kill]);
   }
-  await until('the members crash', () => listStopped().length === members.length, PATIENT);
+  await waitUntil('the members crash', () => listStopped().length === members.length);
 }
 
 /** Removes the cause of the crashes, wherever the data is by now. */
-export async function mendCrashes(etcd: Etcd): Promise<void> {
+export async function mendCrashes(etcd: JudgedEtcd): Promise<void> {
   await runOnVolumes(etcd, 'rmdir $(find . -type d -name proxy)');
 }
 
 /** The branch of a transaction that is not taken gets into each WAL, but into no database and so into no restore. */
-export async function markOriginals(etcd: Etcd): Promise<void> {
+export async function markOriginals(etcd: JudgedEtcd): Promise<void> {
   await etcd.ask('etcd-0', 'kv/txn', { failure: [{ request_put: { key: encode(MARK) } }] });
 }
 
 /** Lists the members whose volume no longer has the marked WAL, in whatever folder. */
-export async function listLostOriginals(etcd: Etcd): Promise<string[]> {
+export async function listLostOriginals(etcd: JudgedEtcd): Promise<string[]> {
   const found = await runOnVolumes(
     etcd,
     `for file in $(find . -name '*.wal'); do if head -c 65536 $file | strings | grep -q ${MARK}; then echo $file; fi; done`,

@@ -1,13 +1,14 @@
 import type { CoreV1EventList, V1Pod } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import type { Mode } from '../../../src/webhook/admission/mode.ts';
+import { MEMBERS } from '../../driver/etcd.ts';
+import { getName, getNode } from '../../driver/pods.ts';
+import { kubectl, run } from '../../driver/programs.ts';
+import { defer, runInNestedScope } from '../../driver/scope.ts';
+import { waitUntil } from '../../driver/wait.ts';
 import { readBlocks } from '../../harness/docs/installation-pages.ts';
-import { MEMBERS } from '../etcd.ts';
-import { getName, getNode } from '../pods.ts';
-import { kubectl, run } from '../programs.ts';
 import { awaitHealthyVoters, awaitProtection, requestDeletion } from '../protection.ts';
 import type { Scenario, Stage } from '../scenario.ts';
-import { waitUntil } from '../wait.ts';
 
 const HEADINGS = { enforce: 'Switch to enforcing', audit: 'Switch back to audit mode' };
 
@@ -93,15 +94,13 @@ export const AUDIT: Scenario = {
   async run(stage) {
     const { nodes } = stage;
     const kept = await readKept(stage);
-    try {
+    await runInNestedScope('auditing', async () => {
+      // The other scenarios need an installation that enforces, and its new replicas need nodes.
+      defer(() => nodes.scheduleOnlyOn(nodes.active).then(() => switchTo(stage, 'enforce')));
       await switchTo(stage, 'audit');
       assert.deepEqual(await readKept(stage), kept);
       await disruptInAuditMode(stage);
-    } finally {
-      // The other scenarios need an installation that enforces, and its new replicas need nodes.
-      await nodes.scheduleOnlyOn(nodes.active);
-      await switchTo(stage, 'enforce');
-    }
+    });
     assert.deepEqual(await readKept(stage), kept);
 
     // The control: it shows that the counters and the Events would have shown a transfer.

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { MEMBERS } from '../etcd.ts';
-import { isTerminating } from '../pods.ts';
-import { run } from '../programs.ts';
+import { MEMBERS } from '../../driver/etcd.ts';
+import { isTerminating } from '../../driver/pods.ts';
+import { run } from '../../driver/programs.ts';
+import { waitUntil } from '../../driver/wait.ts';
 import type { Scenario, Stage } from '../scenario.ts';
-import { waitUntil } from '../wait.ts';
 
 class QuorumLost extends Error {}
 
@@ -29,9 +29,9 @@ async function keepingQuorum({ etcd }: Stage, drains: (signal: AbortSignal) => P
 }
 
 /** Throws if kubectl gives up, as it does on any error but a request to retry. */
-async function drain(node: string, cancelSignal: AbortSignal): Promise<void> {
+async function drain(node: string, signal: AbortSignal): Promise<void> {
   await run('kubectl', ['drain', node, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=5m'], {
-    cancelSignal,
+    signal,
   });
 }
 
@@ -57,8 +57,8 @@ async function drainAtOnce(stage: Stage): Promise<void> {
     const member = etcd.getMemberOn(node);
     const getUid = (): string | undefined => etcd.pods.get(member)?.metadata?.uid;
     const uid = getUid();
-    await waitUntil(`${member} has left ${node}`, () => getUid() !== uid, signal);
-    await waitUntil(`etcd takes a write without ${member}`, writer.trackProgress(), signal);
+    await waitUntil(`${member} has left ${node}`, () => getUid() !== uid, { signal });
+    await waitUntil(`etcd takes a write without ${member}`, writer.trackProgress(), { signal });
     await nodes.uncordon(node);
   };
   // Otherwise a drain that starts late leaves its node open to the pods of the others.

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { MEMBERS } from '../etcd.ts';
-import { getNode, isTerminating } from '../pods.ts';
+import { MEMBERS } from '../../driver/etcd.ts';
+import { getNode, isTerminating } from '../../driver/pods.ts';
+import { waitUntil } from '../../driver/wait.ts';
 import { awaitHealthyVoters, expectDenied, requestDeletion } from '../protection.ts';
 import type { Scenario, Stage } from '../scenario.ts';
-import { waitUntil } from '../wait.ts';
 
 /** Moves etcd's leadership to the node whose replica holds the Lease, and returns that node. */
 async function gatherLeaders({ guard, etcd }: Stage): Promise<string> {

@@ -1,12 +1,13 @@
 import type { V1NodeList, V1PersistentVolumeClaimList, V1PersistentVolumeList } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
-import { MEMBERS } from '../etcd.ts';
-import { getNode } from '../pods.ts';
-import { kubectl } from '../programs.ts';
+import { MEMBERS } from '../../driver/etcd.ts';
+import { getNode } from '../../driver/pods.ts';
+import { kubectl } from '../../driver/programs.ts';
+import { findPrintedBlocks } from '../../driver/terminal.ts';
+import { waitUntil } from '../../driver/wait.ts';
 import { awaitProtection } from '../protection.ts';
-import { findPrintedBlocks, Terminal } from '../repair-page.ts';
+import { RepairTerminal } from '../repair-terminal.ts';
 import type { Scenario, Stage } from '../scenario.ts';
-import { waitUntil } from '../wait.ts';
 
 type Loss = 'kill' | 'cut';
 
@@ -37,7 +38,7 @@ function keepingNodes(repair: Scenario['run']): Scenario['run'] {
  * Loses the other two nodes, and pastes the block that the listing prints. Returns the restore that it prints last.
  * The survivor leads, so that it has every acknowledged write.
  */
-async function loseQuorum(stage: Stage, terminal: Terminal, survivor: string, loss: Loss) {
+async function loseQuorum(stage: Stage, terminal: RepairTerminal, survivor: string, loss: Loss) {
   await stage.etcd.moveLeaderTo(survivor);
   const others = MEMBERS.filter((member) => member !== survivor);
   const lost = await loseNodes(stage, others, loss);
@@ -85,7 +86,7 @@ async function listRetainedVolumes({ cluster, etcd }: Stage): Promise<string[]> 
 
 async function replaceLostMember(stage: Stage): Promise<void> {
   const { nodes, guard, etcd } = stage;
-  const terminal = new Terminal(etcd.namespace);
+  const terminal = new RepairTerminal(etcd.namespace);
   const [node = ''] = await loseNodes(stage, ['etcd-1'], 'kill');
   await nodes.scheduleOnlyOn(nodes.all);
   const listing = await terminal.follow('show');
@@ -110,7 +111,7 @@ async function replaceLostMember(stage: Stage): Promise<void> {
 /** The lost nodes come back after the restore, with their old data. Those that were cut off were never powered off. */
 async function restoreOnSpareNodes(stage: Stage, loss: Loss): Promise<void> {
   const { nodes, etcd, writer } = stage;
-  const terminal = new Terminal(etcd.namespace);
+  const terminal = new RepairTerminal(etcd.namespace);
   await nodes.scheduleOnlyOn(nodes.all);
   const { lost, restore } = await loseQuorum(stage, terminal, 'etcd-1', loss);
   await terminal.paste(restore);
@@ -133,7 +134,7 @@ async function restoreOnSpareNodes(stage: Stage, loss: Loss): Promise<void> {
 
 async function restoreToOneMember(stage: Stage, survivor: string): Promise<void> {
   const { cluster, nodes, etcd, writer } = stage;
-  const terminal = new Terminal(etcd.namespace);
+  const terminal = new RepairTerminal(etcd.namespace);
   const { lost } = await loseQuorum(stage, terminal, survivor, 'kill');
   const listing = await waitUntil("the listing gives the scheduler's reason", async () => {
     const output = await terminal.follow('show');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import { getNode } from '../pods.ts';
+import { getNode } from '../../driver/pods.ts';
 import { requestDeletion } from '../protection.ts';
 import type { Scenario, Stage } from '../scenario.ts';
 

@@ -1,0 +1,45 @@
+import { join } from 'node:path';
+import { addToPath, quote } from '../driver/context.ts';
+import { run } from '../driver/programs.ts';
+import { getScope } from '../driver/scope.ts';
+import { fillIn, readBlock, Terminal } from '../driver/terminal.ts';
+
+/** Each takes 10 s, and the API server drops its idle connections after 90 s. */
+const MAX_TRIES = 10;
+
+/** Builds the command `etcd-guard`, and puts it in the PATH. */
+export async function installCommand(): Promise<void> {
+  const build = join(getScope().directory, 'build');
+  await run('node_modules/.bin/rolldown', ['--config', 'rolldown.config.ts', '--dir', build]);
+  addToPath('etcd-guard', `exec ${quote(process.execPath)} ${quote(join(build, 'main.js'))} "$@"`);
+}
+
+/** The terminal of somebody who follows docs/repair.md after losing nodes, and answers the restore's question with yes. */
+export class RepairTerminal extends Terminal {
+  readonly #namespace: string;
+
+  constructor(namespace: string) {
+    super({ input: 'yes\n' });
+    this.#namespace = namespace;
+  }
+
+  /** As the page says, it repeats a command whose review went to a replica on a lost node. */
+  override async paste(commands: string): Promise<string> {
+    const outputs: string[] = [];
+    for (const command of commands.split('&&\n')) outputs.push(await this.#repeat(command, MAX_TRIES));
+    return outputs.join('\n');
+  }
+
+  /** Pastes the block of the page that has this name. */
+  follow(block: string, values: Readonly<Record<string, string>> = {}): Promise<string> {
+    const { commands } = readBlock('docs/repair.md', block);
+    return this.paste(fillIn(commands, { NS: this.#namespace, NAME: 'etcd', ...values }));
+  }
+
+  async #repeat(command: string, tries: number): Promise<string> {
+    const { exitCode, output } = await this.attempt(command);
+    if (tries > 1 && output.includes('failed calling webhook')) return this.#repeat(command, tries - 1);
+    if (exitCode !== 0) throw new Error(`${command} ended with ${exitCode}:\n${output}`);
+    return output;
+  }
+}
