@@ -1,7 +1,7 @@
 # kubectl apply -f deploy/example-prometheus.yaml
 #
-# A small Prometheus for docs/tutorial.md. It scrapes etcd-guard and nothing else, and its data goes with its pod.
-# docs/metrics.md says how to set up a Prometheus of your own.
+# A small Prometheus for docs/tutorial.md. It scrapes only etcd-guard, and loses its data when its pod is deleted.
+# docs/metrics.md explains how to set up your own Prometheus.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,8 +1,8 @@
 # kubectl apply -k deploy
 #
-# For Kubernetes 1.30 and newer: deploy/webhook, with what lets the API server decide by itself. Then an outage of
-# etcd-guard holds up etcd, and no other pod, and deletion protection holds without it. To choose components yourself,
-# take deploy/webhook and list etcd-only as the last one.
+# For Kubernetes 1.30 and newer: deploy/webhook, plus components that let the API server make some decisions itself.
+# While etcd-guard is down, pods that don't look like etcd can then still be deleted, and deletion protection still
+# applies. To choose the components yourself, start from deploy/webhook, and list etcd-only after the others.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

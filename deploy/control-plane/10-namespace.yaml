@@ -1,11 +1,11 @@
-# One of its own: kube-system must never wait for etcd-guard. A static pod's mirror there is deleted and made anew
-# whenever its manifest changes.
+# A separate namespace, because deletions in kube-system must never depend on etcd-guard. The kubelet deletes and
+# recreates a mirror pod there whenever the manifest of a static pod changes.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: etcd-control-plane
   labels:
     etcd-guard.io/protect: enabled
-    # The network of the node is more than "baseline" allows.
+    # The level "baseline" does not allow hostNetwork.
     pod-security.kubernetes.io/enforce: privileged
     pod-security.kubernetes.io/warn: privileged

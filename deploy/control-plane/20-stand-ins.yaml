@@ -1,5 +1,5 @@
-# A pod for each etcd member of the control plane, on its node: what a drain evicts, and etcd-guard is asked about. A
-# Deployment, since drains leave the pods of DaemonSets alone.
+# One stand-in pod for each etcd member of the control plane, on that member's node. A drain evicts the stand-in, and
+# etcd-guard checks that eviction. This is a Deployment because drains don't evict the pods of a DaemonSet.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -8,14 +8,14 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-stand-in
 spec:
-  # As many as there are members.
+  # Must equal the number of etcd members.
   replicas: 3
   selector:
     matchLabels:
       app.kubernetes.io/name: etcd-stand-in
   strategy:
     type: RollingUpdate
-    # No node has room for a second one.
+    # Each node runs at most one stand-in, so an extra pod could not be scheduled.
     rollingUpdate:
       maxUnavailable: 1
       maxSurge: 0
@@ -24,7 +24,7 @@ spec:
       labels:
         app.kubernetes.io/name: etcd-stand-in
     spec:
-      # Its address is then that of the member.
+      # Gives the pod the same address as the member.
       hostNetwork: true
       priorityClassName: system-node-critical
       automountServiceAccountToken: false
@@ -42,7 +42,8 @@ spec:
               labelSelector:
                 matchLabels:
                   app.kubernetes.io/name: etcd-stand-in
-      # Never node.kubernetes.io/unschedulable: a drained node must not get another stand-in before it is uncordoned.
+      # Don't tolerate node.kubernetes.io/unschedulable: a drained node must not get a new stand-in until it is
+      # uncordoned.
       tolerations:
         - key: node-role.kubernetes.io/control-plane
           operator: Exists
@@ -52,7 +53,8 @@ spec:
           operator: Exists
         - key: CriticalAddonsOnly
           operator: Exists
-        # A node that is away for a while keeps its stand-in: its member is asked, not its kubelet.
+        # An unreachable node keeps its stand-in, because etcd-guard checks the member's health with etcd, not with the
+        # kubelet.
         - key: node.kubernetes.io/not-ready
           operator: Exists
           effect: NoExecute

@@ -13,7 +13,7 @@ spec:
     tls:
       fromNode: true
   policy:
-    # Also for the Deployment, when it replaces its pods.
+    # Transfer leadership for every caller, including a rolling update of the stand-ins.
     leader: HandOff
-    # Drains go through, with a warning, until etcd-guard has reached this etcd once.
+    # Until etcd-guard has reached this etcd cluster once, drains are allowed with a warning.
     unknown: AllowUntilSeen

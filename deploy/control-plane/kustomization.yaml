@@ -1,8 +1,8 @@
 # kubectl apply -k deploy/control-plane
 #
-# For control planes by kubeadm with three nodes, after etcd-guard was given the component
-# deploy/webhook/components/control-plane. etcd-guard init -n kube-system prints both for yours, k3s, RKE2 and
-# k0s among them: docs/control-plane.md.
+# For a kubeadm control plane with three nodes. First install etcd-guard with the component
+# deploy/webhook/components/control-plane. For other control planes, including k3s, RKE2 and k0s, `etcd-guard init -n
+# kube-system` prints the equivalent of both (docs/control-plane.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

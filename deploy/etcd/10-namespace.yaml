@@ -3,7 +3,7 @@ kind: Namespace
 metadata:
   name: etcd
   labels:
-    # Deletions and evictions of pods here are put before etcd-guard.
+    # With this label, etcd-guard checks pod deletions and evictions in this namespace.
     etcd-guard.io/protect: enabled
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/warn: restricted

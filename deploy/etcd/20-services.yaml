@@ -1,5 +1,5 @@
-# The names of the members: etcd-0.etcd.etcd.svc. Published before a member is ready, because members
-# have to find each other to become ready.
+# Gives each member a DNS name, such as etcd-0.etcd.etcd.svc. The names are published before the members are ready,
+# because members must find each other to become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -18,7 +18,7 @@ spec:
     - name: peer
       port: 2380
 ---
-# For clients: etcd-client.etcd.svc:2379, members that are ready only.
+# Clients connect to etcd-client.etcd.svc:2379, which routes only to ready members.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,6 +1,6 @@
-# Three members. etcd is set up by its environment (ETCD_NAME is --name, and so on), so that overlays
-# can change one setting by its name; it is process 1, with no shell before it, so that SIGTERM reaches
-# it and it hands leadership over before it stops.
+# An etcd cluster with three members. etcd is configured by environment variables (ETCD_NAME for --name, and so on), so
+# that an overlay can change a single setting. etcd runs as PID 1, without a shell, so that it receives SIGTERM and
+# transfers leadership before it stops.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -10,9 +10,9 @@ metadata:
     app.kubernetes.io/name: etcd
 spec:
   serviceName: etcd
-  # Not to be changed alone: a member more or less is told to etcd first (README.md).
+  # Before you change this number, add or remove the member in etcd's member list (deploy/etcd/README.md).
   replicas: 3
-  # All at once: a first member alone never becomes ready, and after a power cut neither.
+  # Start all pods at once. A single member never becomes ready, neither in a new cluster nor after a power loss.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -25,14 +25,14 @@ spec:
         kubectl.kubernetes.io/default-container: etcd
     spec:
       automountServiceAccountToken: false
-      # Otherwise ETCD_CLIENT_PORT and the like of the Services would be taken for settings of etcd.
+      # Otherwise Kubernetes sets variables such as ETCD_CLIENT_PORT for the Services, and etcd reads them as settings.
       enableServiceLinks: false
-      # Handing leadership over takes etcd seven seconds at most.
+      # etcd needs at most seven seconds to transfer leadership.
       terminationGracePeriodSeconds: 30
       affinity:
         podAntiAffinity:
-          # Only preferred, so that a single node can have all three for a try. In production add
-          # components/one-per-node: two members on one node are lost with it, and so is the quorum.
+          # Only preferred, so that you can try the example on a single node. In production, add
+          # components/one-per-node: losing a node with two members loses the quorum.
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:
@@ -59,8 +59,8 @@ spec:
         - name: etcd
           image: gcr.io/etcd-development/etcd
           command: [etcd]
-          # In this order: $(…) sees only what stands before it. Hence the JSON patches of the components,
-          # as a strategic merge puts what it changes first.
+          # Keep this order, because $(…) can only refer to an earlier variable. The components use JSON patches for the
+          # same reason: a strategic merge moves the variables that it changes to the top.
           env:
             - name: ETCD_NAME
               valueFrom:
@@ -72,10 +72,10 @@ spec:
                   fieldPath: metadata.namespace
             - name: DOMAIN
               value: etcd.$(POD_NAMESPACE).svc
-            # components/tls makes it https.
+            # components/tls changes this to https.
             - name: SCHEME
               value: http
-            # A folder of its own in the volume: etcd wants it for its user alone (mode 0700).
+            # A subdirectory of the volume, because etcd expects mode 0700 on its data directory.
             - name: ETCD_DATA_DIR
               value: /var/lib/etcd/data
             - name: ETCD_LISTEN_CLIENT_URLS
@@ -86,24 +86,24 @@ spec:
               value: $(SCHEME)://0.0.0.0:2380
             - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
               value: $(SCHEME)://$(ETCD_NAME).$(DOMAIN):2380
-            # Probes and Prometheus, which have no client certificate.
+            # A plain HTTP port for the probes and Prometheus, which have no client certificate.
             - name: ETCD_LISTEN_METRICS_URLS
               value: http://0.0.0.0:2381
-            # These three count only while a member has no data.
+            # etcd reads the next three variables only while the member has no data.
             - name: ETCD_INITIAL_CLUSTER
               value: etcd-0=$(SCHEME)://etcd-0.$(DOMAIN):2380,etcd-1=$(SCHEME)://etcd-1.$(DOMAIN):2380,etcd-2=$(SCHEME)://etcd-2.$(DOMAIN):2380
             - name: ETCD_INITIAL_CLUSTER_TOKEN
               value: $(POD_NAMESPACE)-etcd
             - name: ETCD_INITIAL_CLUSTER_STATE
               value: new
-            # A member that was cut off does not unseat the leader when it comes back (3.5's default).
+            # Keeps a member that returns from a network partition from forcing an election. The default since etcd 3.5.
             - name: ETCD_PRE_VOTE
               value: 'true'
             - name: ETCD_AUTO_COMPACTION_MODE
               value: periodic
             - name: ETCD_AUTO_COMPACTION_RETENTION
               value: 1h
-            # 1 GiB; a defragmentation needs as much again, and the volume has room for both.
+            # 1 GiB. A defragmentation needs the same amount again, and the volume has room for both.
             - name: ETCD_QUOTA_BACKEND_BYTES
               value: '1073741824'
           ports:
@@ -113,10 +113,10 @@ spec:
               containerPort: 2380
             - name: metrics
               containerPort: 2381
-          # Whether it has a leader and serves reads. A full database (NOSPACE) refuses writes at every member
-          # and serves reads as before: it must not take all of them out of their Services. "exclude" is known
-          # from 3.4.16 on and ignored by older versions; up to 3.4.18, 3.5.0 and 3.5.1 leave out one alarm
-          # only. /readyz and /livez are not in every etcd: 3.4.29, 3.5.11 and later.
+          # Checks that the member has a leader and serves reads. A NOSPACE alarm affects all members, which still serve
+          # reads, so it must not remove them all from the Service. etcd before 3.4.16 ignores "exclude", and versions
+          # up to 3.4.18, 3.5.0 and 3.5.1 exclude only one alarm. /readyz and /livez would require etcd 3.4.29, 3.5.11
+          # or newer.
           readinessProbe:
             httpGet:
               path: /health?exclude=NOSPACE
@@ -124,8 +124,9 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3
-          # Both only ask whether the process answers. Not /health: when the quorum is lost, a restart
-          # brings nothing back, and a member that restarts without a quorum serves nobody any more.
+          # The liveness and startup probes only check that the process responds. /health would restart the members
+          # after a loss of quorum. That repairs nothing, and a member that restarts without a quorum serves no clients
+          # at all.
           livenessProbe:
             httpGet:
               path: /metrics
@@ -167,7 +168,7 @@ spec:
           requests:
             storage: 4Gi
 ---
-# Counts pods and so can't tell the leader from the others, but it also holds while etcd-guard is down.
+# The PodDisruptionBudget can't tell the leader from a follower, but it limits evictions even while etcd-guard is down.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

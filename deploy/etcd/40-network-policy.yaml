@@ -1,5 +1,5 @@
-# Who reaches etcd: its members each other, etcd-guard, this namespace, and pods anywhere that are
-# labelled etcd-client: "true". Without a network plugin that enforces policies this changes nothing.
+# The peer port admits only the members. The client port admits this namespace, etcd-guard, and pods in any namespace
+# that have the label etcd-client: "true". The policy has no effect unless your network plugin enforces NetworkPolicies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,5 @@
-# Delete this first to take the whole cluster down: kubectl delete etcdguard etcd -n etcd
+# To stop all members on purpose, first suspend this EtcdGuard (docs/remove-etcd.md):
+# kubectl patch etcdguard etcd -n etcd --type=merge -p '{"spec":{"suspend":true}}'
 apiVersion: etcd-guard.io/v1alpha1
 kind: EtcdGuard
 metadata:

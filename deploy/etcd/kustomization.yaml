@@ -1,7 +1,7 @@
 # kubectl apply -k deploy/etcd
 #
-# After deploy/webhook, which brings the EtcdGuard resource. For Kubernetes 1.21 and newer; before
-# that: deploy/overlays/etcd/legacy. Only fields that every kustomize since 2.0 knows.
+# Install etcd-guard first, because it provides the EtcdGuard CRD. Requires Kubernetes 1.21 or newer; for older
+# versions, use deploy/overlays/etcd/legacy. This file uses only fields that kustomize 2.0 supports.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,9 +1,10 @@
-# EtcdGuard: which etcd is guarded, and how. The descriptions are what `kubectl explain etcdguard.spec`
-# shows. Fields, types and bounds come from src/kubernetes/guards/guard-resource-schema.ts: npm run crd.
+# An EtcdGuard selects the pods of an etcd cluster, and sets how they are protected. `kubectl explain etcdguard.spec`
+# shows the descriptions. `npm run crd` generates the fields, types and bounds from
+# src/kubernetes/guards/guard-resource-schema.ts.
 #
-# Rules under x-kubernetes-validations are CEL, for Kubernetes 1.25 and newer. An older server drops
-# them, but kubectl refuses to send it what it does not know: overlays/webhook/legacy takes them out.
-# What they would have refused, etcd-guard's webhook then refuses, or its status reports.
+# The CEL rules (x-kubernetes-validations) require Kubernetes 1.25 or newer. For older versions, use
+# deploy/overlays/webhook/legacy, which removes the rules because kubectl would reject the unknown field. etcd-guard's
+# webhook then denies an invalid EtcdGuard, or the EtcdGuard's status reports the problem.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -16,7 +17,8 @@ spec:
     listKind: EtcdGuardList
     plural: etcdguards
     singular: etcdguard
-    # Not in the category "all": `kubectl delete all --all` would take the protection away with the pods.
+    # Not in the category "all", because `kubectl delete all --all` would then delete the protection along with the
+    # pods.
     shortNames: [eg]
   versions:
     - name: v1alpha1
@@ -44,7 +46,7 @@ spec:
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-        # After those that were there before it, so that they stand where they always have; empty when all is well.
+        # Add new columns at the end, because scripts may read the columns by position.
         - name: Reason
           type: string
           description: The most severe problem. Empty if there is no problem.
@@ -498,7 +500,7 @@ spec:
                       description: ConfigMaps that are mounted, read-only, into every container.
                       default: []
                       maxItems: 16
-                      # No path twice; servers of every version hold to it, with no CEL.
+                      # Rejects duplicate paths without CEL, so it works on every Kubernetes version.
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys: [mountPath]
                       items:
@@ -520,8 +522,8 @@ spec:
                               already has a mount there keeps its own mount.
                             maxLength: 512
                             pattern: '^(/([^/:.][^/:]*|\.[^/:.][^/:]*|\.\.[^/:]+))+$'
-                          # Not initContainers: the kustomize of kubectl 1.20 and older takes every
-                          # field of that name for a pod's.
+                          # Not named initContainers, because the kustomize in kubectl 1.20 and older treats every field
+                          # with that name as a pod's list of containers.
                           inInitContainers:
                             type: boolean
                             description: Whether the ConfigMap is also mounted into init containers.

@@ -1,13 +1,13 @@
-# What etcd-guard may do, and nothing beyond. It needs no Secrets but those that EtcdGuards name:
-# grant these by name, in the namespace of each EtcdGuard, as components/secrets does.
+# etcd-guard's namespace and permissions. The Secrets that EtcdGuards name are not included: grant access to those by
+# name, in the namespace of each EtcdGuard, as components/secrets does.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: etcd-guard
   labels:
-    # Servers from 1.21 on set this one themselves; the webhook leaves this namespace out by it.
+    # The webhooks exclude this namespace by this label. Kubernetes before 1.21 does not set it.
     kubernetes.io/metadata.name: etcd-guard
-    # No pod here may do more than etcd-guard itself needs, which is next to nothing.
+    # etcd-guard needs no privileges, so no pod in this namespace gets any.
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/warn: restricted
 ---
@@ -22,74 +22,70 @@ kind: ClusterRole
 metadata:
   name: etcd-guard
 rules:
-  # list: at each review, which EtcdGuards of the pod's namespace select the pod.
-  # get: whether a reservation still stands, before a repeated request is allowed under it or the
-  # reservation is taken back.
-  # watch: which EtcdGuards there are, for their metrics and their status; no decision rests on it.
+  # list: find the EtcdGuards that select a pod, during a review.
+  # get: check that a reservation still exists, before allowing a repeated request or releasing the reservation.
+  # watch: keep the status and metrics of EtcdGuards up to date.
   - apiGroups: [etcd-guard.io]
     resources: [etcdguards]
     verbs: [get, list, watch]
-  # update: reservations, written to status.disruptedPods by compare-and-swap, and what the cluster
-  # looks like. The spec stays out of reach: etcd-guard can't change what it protects.
+  # update: write reservations (status.disruptedPods, by compare-and-swap) and the state of the etcd cluster. etcd-guard
+  # can't write the spec, so it can't change what it protects.
   - apiGroups: [etcd-guard.io]
     resources: [etcdguards/status]
     verbs: [update]
-  # ExclusiveLocks can be there without their component, whose definition outlives it: their status then
-  # says that they hold nothing.
+  # ExclusiveLocks can remain after their component is removed. etcd-guard then reports in their status that they are
+  # not enforced.
   - apiGroups: [etcd-guard.io]
     resources: [exclusivelocks]
     verbs: [get, list, watch]
   - apiGroups: [etcd-guard.io]
     resources: [exclusivelocks/status]
     verbs: [update]
-  # list: the pods that an EtcdGuard selects: their addresses, and which of them are terminating or gone.
-  # get: the pod of an eviction, which the review names but does not bring along.
-  # watch: in namespaces that have EtcdGuards, so that their status follows at once; and those that are
-  # labelled as etcd, in all namespaces, to count the ones that have no EtcdGuard.
+  # list: find the pods that an EtcdGuard selects, their addresses, and which of them are terminating or gone.
+  # get: read the pod of an eviction, because the request contains only the pod's name.
+  # watch: update the status of an EtcdGuard as soon as its pods change, and count the pods in all namespaces that are
+  # labelled as etcd but have no EtcdGuard.
   - apiGroups: ['']
     resources: [pods]
     verbs: [get, list, watch]
-  # get: whether the Node of a dead member is Ready or out of service, so that it can be told from one
-  # that can't be reached; and whether the Node of a hand-off's candidate is being drained. Nodes have
-  # no namespace, so no narrower grant exists. Without it etcd-guard refuses more than it need, and
-  # a drain may move leadership to a member that is drained next.
-  # list: whether there is another node, where one node runs a quorum. Without it that is not reported.
+  # get: check whether a member's node is Ready or out of service, to tell a dead member from an unreachable one, and
+  # avoid transferring leadership to a node that is being drained. Without this permission, etcd-guard denies more
+  # deletions, and may pick a leader that is drained next. Nodes have no namespace, so the rule can't be narrower.
+  # list: report that one node runs a quorum although the cluster has other nodes.
   - apiGroups: ['']
     resources: [nodes]
     verbs: [get, list]
-  # get: how many replicas there are to be, where etcd has fewer voters than it had, and whose pods a
-  # scale-down takes. Without it members that are evicted and removed one by one can wear a cluster down,
-  # and `kubectl scale` is judged at each pod only. Also which pods a rollout has yet to replace, so that
-  # leadership goes to another, and a rollout that is held up is reported.
+  # get: read the number of replicas, to notice missing voters and to find the pods that a scale-down deletes. Without
+  # this permission, evicting and removing members one by one can shrink the cluster, and `kubectl scale` is checked
+  # only pod by pod. etcd-guard also reads which pods a rollout has yet to replace, to choose the next leader and to
+  # report a blocked rollout.
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [get]
-  # get: whether the Service that gives the members their DNS names exists. Without it the loss of that
-  # Service is not reported. Also the selector that `init` prints for an operator's pods.
+  # get: report a missing headless Service, which gives the members their DNS names. `etcd-guard init` also reads the
+  # Service's selector, to select an operator's pods.
   - apiGroups: ['']
     resources: [services]
     verbs: [get]
-  # get, list: whether the PVCs that members keep their data on are being deleted, since that data then
-  # goes with their pods. Without it volumes are taken to outlive their pods.
+  # get, list: check whether a member's PVC is being deleted, because deleting the pod then destroys its data. Without
+  # this permission, etcd-guard assumes that volumes outlive their pods.
   - apiGroups: ['']
     resources: [persistentvolumeclaims]
     verbs: [get, list]
-  # get: whether the namespace is being deleted. From Kubernetes 1.33 on its pods go before its
-  # EtcdGuards do, and it would be stuck without this.
-  # list, watch: which namespaces have the label that lets them be protected, so that an EtcdGuard
-  # in another one says that nobody is asked there. Without it that is not noticed.
+  # get: check whether a namespace is being deleted. Kubernetes 1.33 and newer deletes a namespace's pods before its
+  # EtcdGuards, so without this permission the namespace would stay Terminating.
+  # list, watch: report EtcdGuards that protect nothing because their namespace lacks the label.
   - apiGroups: ['']
     resources: [namespaces]
     verbs: [get, list, watch]
-  # create: whether a caller that would be refused is etcd's own operator, which `shutdown: Allow` only
-  # warns. This stores nothing. Without it an operator can't pause or delete its etcd.
+  # create: check whether a caller is etcd's own operator, which gets a warning instead of a denial under `shutdown:
+  # Allow`. The request stores nothing. Without this permission, an operator can't pause or delete its cluster.
   - apiGroups: [authorization.k8s.io]
     resources: [subjectaccessreviews]
     verbs: [create]
-  # create: an Event on a pod and on its EtcdGuard for each refusal, hand-off and break-glass.
-  # patch: the count and the last words of an Event that is there, when the same happens again.
-  # Without it answers are the same, and only the log tells of them afterwards.
-  # list: for `etcd-guard status` in this pod, which shows the etcd clusters that auto-protect has skipped.
+  # create: record an Event on the pod and its EtcdGuard for each denial, leadership transfer and use of break-glass.
+  # patch: update the count and message of a repeated Event. Decisions don't depend on either permission.
+  # list: let `etcd-guard status`, when run in etcd-guard's pod, show the etcd clusters that auto-protect has skipped.
   - apiGroups: ['']
     resources: [events]
     verbs: [create, patch, list]
@@ -107,22 +103,22 @@ subjects:
     name: etcd-guard
     namespace: etcd-guard
 ---
-# For the certificate that etcd-guard makes itself; not needed with --tls-cert. It is kept in one
-# Secret of its own namespace, which all replicas share.
+# For the serving certificate that etcd-guard issues itself. All replicas share it through one Secret. Not needed with
+# --tls-cert.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: etcd-guard-certificate
   namespace: etcd-guard
 rules:
-  # get: the certificate that is served, read again and again so that all replicas serve the same.
-  # update: its renewal, by compare-and-swap. By name, as are all Secrets.
+  # get: reload the certificate regularly, so that all replicas serve the same one.
+  # update: renew the certificate, by compare-and-swap.
   - apiGroups: ['']
     resources: [secrets]
     resourceNames: [etcd-guard-tls]
     verbs: [get, update]
-  # create: the first certificate. A create carries no name that could be held against a list; it
-  # shows nothing and overwrites nothing.
+  # create: store the first certificate. RBAC can't restrict create by name, but this verb can neither read nor
+  # overwrite a Secret.
   - apiGroups: ['']
     resources: [secrets]
     verbs: [create]
@@ -146,11 +142,10 @@ kind: ClusterRole
 metadata:
   name: etcd-guard-certificate
 rules:
-  # get: whether its caBundle is still the one that etcd-guard's certificate needs; and in which
-  # namespaces it has the API server ask, for the status of EtcdGuards. Without it the label is
-  # taken to be the one that is shipped.
-  # list, watch: of that one alone, to write the caBundle at once where it was emptied.
-  # patch: to write it. No other webhook configuration, and neither create nor delete.
+  # get: check that the caBundle matches etcd-guard's certificate, and read the namespaceSelector for the status of
+  # EtcdGuards. Without this permission, etcd-guard assumes the default selector.
+  # list, watch: notice at once if the caBundle is cleared.
+  # patch: write the caBundle.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations]
     resourceNames: [etcd-guard]
@@ -169,19 +164,19 @@ subjects:
     name: etcd-guard
     namespace: etcd-guard
 ---
-# For the Lease that says which replica keeps the status, in etcd-guard's own namespace.
+# For the Lease that elects the replica that writes the status.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: etcd-guard-lease
   namespace: etcd-guard
 rules:
-  # get, update: who holds it, and to renew or return it.
+  # get, update: read the Lease's holder, and renew or release the Lease.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     resourceNames: [etcd-guard-status]
     verbs: [get, update]
-  # create: by the first replica. A create carries no name that could be held against a list.
+  # create: let the first replica create the Lease. RBAC can't restrict create by name.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]

@@ -1,4 +1,5 @@
-# For people, by the roles that Kubernetes ships: who may view a namespace sees its EtcdGuards and ExclusiveLocks.
+# Extends the built-in roles view, edit and admin, so that anyone who can view a namespace can read its EtcdGuards and
+# ExclusiveLocks.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -12,8 +13,9 @@ rules:
     resources: [etcdguards, exclusivelocks]
     verbs: [get, list, watch]
 ---
-# To be bound by hand, in the namespace of an etcd, for those who run it. Part of no other role: an EtcdGuard names
-# Secrets that etcd-guard logs in with, where it does so, and who may delete its pods unchecked.
+# Bind this role yourself, in the namespace of an etcd cluster, for the people who run that cluster. It is not part of
+# any built-in role, because an EtcdGuard decides which Secrets etcd-guard authenticates with, where it sends those
+# credentials, and who can delete the pods without a check.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -9,10 +9,10 @@ spec:
   selector:
     app.kubernetes.io/name: etcd-guard
   ports:
-    # What the API server calls.
+    # The API server sends admission requests to this port.
     - name: https
       port: 443
-      # Named, as server-side apply on Kubernetes 1.20 takes no port without it.
+      # Server-side apply on Kubernetes 1.20 rejects a port without a protocol.
       protocol: TCP
       targetPort: https
     # Plain HTTP: /metrics, /healthz, /readyz and the status page.

@@ -1,4 +1,4 @@
-# Two replicas that share nothing but objects in the API server: either answers any review.
+# The replicas share state only through the API server, so either replica can answer any admission request.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -14,7 +14,7 @@ spec:
   strategy:
     type: RollingUpdate
     rollingUpdate:
-      # A new one is ready before an old one goes: an upgrade leaves no gap.
+      # A new replica is ready before an old one stops, so an upgrade causes no downtime.
       maxUnavailable: 0
       maxSurge: 1
   template:
@@ -25,11 +25,11 @@ spec:
         kubectl.kubernetes.io/default-container: etcd-guard
     spec:
       serviceAccountName: etcd-guard
-      # While no replica runs, no etcd pod can be deleted. The ResourceQuota below is what clusters
-      # ask for that keep this class to kube-system.
+      # A high priority, because etcd's pods can't be deleted while no replica runs. Some clusters allow this class
+      # outside kube-system only with the ResourceQuota below.
       priorityClassName: system-cluster-critical
-      # Other pods leave a lost node after 300 s. By then a replica has to run elsewhere: the taint controller gives up
-      # on etcd's pods if no replica answers.
+      # Leave a lost node early. The taint controller deletes etcd's pods after 300 s, and gives up if etcd-guard does
+      # not respond, so a replica must be running on another node by then.
       tolerations:
         - key: node.kubernetes.io/not-ready
           operator: Exists
@@ -57,7 +57,7 @@ spec:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: etcd-guard
-      # --shutdown-delay, then at most 20 s for requests in flight (the webhook's timeout is 10 s).
+      # Covers --shutdown-delay, and then at most 20 s for requests in flight (the webhook's timeout is 10 s).
       terminationGracePeriodSeconds: 40
       enableServiceLinks: false
       securityContext:
@@ -71,22 +71,23 @@ spec:
           image: etcd-guard
           args:
             - serve
-            # Control planes of private GKE clusters reach nodes and pods on 443 and 10250 only.
+            # The control plane of a private GKE cluster can reach nodes and pods only on ports 443 and 10250.
             - --listen=:10250
             - --metrics-listen=:8080
-            # Until no API server sends anything here any more: a busy node's kube-proxy takes seconds to hear of it.
+            # Keep serving after SIGTERM, because kube-proxy on a busy node takes seconds to remove the endpoint.
             - --shutdown-delay=10s
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # Where the Secret with its certificate and its Lease are kept.
+            # The namespace of the certificate's Secret and of the Lease.
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            # What the port https says, for whose own arguments still name the port of an earlier version.
+            # Must match the port "https" below. If your own args give --listen another port, etcd-guard also listens
+            # here, so that the Service still reaches it.
             - name: SERVICE_LISTEN
               value: ':10250'
           ports:
@@ -101,8 +102,8 @@ spec:
               path: /readyz
               port: metrics
             periodSeconds: 2
-            # A pod that is told to stop leaves the endpoints by itself, which --shutdown-delay
-            # outlasts. One slow answer takes no replica out: with both out, each delete is refused.
+            # Tolerate slow responses, because deletions are denied while no replica is ready. Shutdown does not depend
+            # on this probe: Kubernetes removes a terminating pod from the endpoints during --shutdown-delay.
             timeoutSeconds: 3
             failureThreshold: 3
           livenessProbe:
@@ -113,10 +114,10 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           resources:
-            # The heap grows with the memory limit (deploy/webhook/node.env); docs/performance.md has how much
-            # many EtcdGuards take. No limit on processor time: it would only delay answers.
+            # The heap size follows the memory limit (deploy/webhook/node.env). docs/performance.md shows how much
+            # memory many EtcdGuards need. There is no CPU limit, because throttling would only delay responses.
             requests:
-              # On a busy node a replica gets no more than this, and has to answer a node's evictions in time.
+              # On a busy node a replica gets only this much CPU, and must still answer a drain's evictions in time.
               cpu: 250m
               memory: 192Mi
             limits:
@@ -127,8 +128,8 @@ spec:
             capabilities:
               drop: [ALL]
 ---
-# A drain takes one replica at a time. Replicas that are not ready may always go: otherwise a replica that is
-# broken would hold up the drains of its own nodes.
+# A drain evicts one replica at a time. Replicas that are not ready can always be evicted, so that a broken replica does
+# not block the drain of its node.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -141,8 +142,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: etcd-guard
 ---
-# Some clusters (GKE among them) let the system- priority classes be used outside kube-system only
-# where a quota says how often.
+# Some clusters, including GKE, allow the system-* priority classes outside kube-system only if a quota covers them.
 apiVersion: v1
 kind: ResourceQuota
 metadata:

@@ -1,5 +1,5 @@
-# In: the API server, and Prometheus. Out: anywhere. Without a network plugin that
-# enforces policies this changes nothing.
+# Allows ingress from the API server and Prometheus, and all egress. The policy has no effect unless your network plugin
+# enforces NetworkPolicies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -11,14 +11,13 @@ spec:
       app.kubernetes.io/name: etcd-guard
   policyTypes: [Ingress, Egress]
   ingress:
-    # Reviews. An API server is no pod, and the address it comes from differs from cluster to
-    # cluster: add a "from" with an ipBlock where you know yours. What a forged review can do is in
-    # docs/security.md.
+    # Admission requests are admitted from any source, because the API server's address differs between clusters. If you
+    # know that address, add a "from" with an ipBlock. docs/security.md describes what a forged request can do.
     - ports:
         - port: https
           protocol: TCP
-    # Metrics: pods labelled as Prometheus, in whichever namespace. The kubelet's probes come from
-    # the pod's own node, which is always let in.
+    # Metrics are admitted from pods labelled as Prometheus, in any namespace. The kubelet's probes need no rule,
+    # because traffic from the pod's own node is always allowed.
     - from:
         - namespaceSelector: {}
           podSelector:
@@ -28,6 +27,6 @@ spec:
         - port: metrics
           protocol: TCP
   egress:
-    # The API server's port differs from cluster to cluster, and etcd may be in any namespace. Without this rule, any
-    # other egress policy here would cut etcd-guard off. docs/security.md shows how to narrow it.
+    # The API server's port differs between clusters, and etcd may run in any namespace. Without this rule, any other
+    # egress policy in this namespace would block etcd-guard. docs/security.md shows how to narrow the rule.
     - {}

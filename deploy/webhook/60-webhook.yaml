@@ -1,6 +1,6 @@
-# While no replica answers, pods in namespaces labelled protect: enabled can't be deleted or evicted; nothing else
-# is affected. To lift that, and all else that etcd-guard refuses except deletion protection (before Kubernetes 1.30
-# leave out the last argument):
+# While etcd-guard is down, pods in namespaces labelled etcd-guard.io/protect: enabled can't be deleted or evicted
+# (docs/guard-down.md). The following command ends that, and all other denials except those of deletion protection.
+# Before Kubernetes 1.30, omit the last argument.
 # kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -23,7 +23,8 @@ webhooks:
         operations: [DELETE]
         resources: [pods]
         scope: Namespaced
-      # An eviction gets no other review: the delete that follows it skips webhooks.
+      # Evictions need their own rule, because the API server calls no webhook for the deletion that follows an
+      # eviction.
       - apiGroups: ['']
         apiVersions: [v1]
         operations: [CREATE]
@@ -35,18 +36,18 @@ webhooks:
         - key: etcd-guard.io/protect
           operator: In
           values: [enabled]
-        # Never etcd-guard's own pods, whatever labels their namespace is given.
+        # Exclude etcd-guard's own pods, even if their namespace has the label.
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
     matchPolicy: Equivalent
     failurePolicy: Fail
     timeoutSeconds: 10
-    # An allow is written down in the EtcdGuard; a dry run writes nothing.
+    # An allowed deletion writes a reservation to the EtcdGuard's status. A dry run writes nothing.
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  # Changes of a StatefulSet that take several pods at once. Ignore: while no replica answers, StatefulSets can be
-  # changed, and each of their pods is still protected by the webhook above.
+  # Checks StatefulSet changes that delete several pods at once. It can fail open, because the webhook above still
+  # checks the deletion of each pod.
   - name: statefulsets.etcd-guard.io
     clientConfig:
       service:
@@ -76,11 +77,11 @@ webhooks:
     matchPolicy: Equivalent
     failurePolicy: Ignore
     timeoutSeconds: 5
-    # A refusal is told in an Event, but not that of a dry run.
+    # A denial creates an Event, except in a dry run.
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  # The volumes that members keep their data on. Ignore: databases beside etcd have PVCs as well, and must not wait
-  # while etcd-guard does not answer. What is deleted meanwhile is known to the webhook of pods.
+  # Checks the deletion of PVCs. It fails open, so that the PVCs of other workloads don't depend on etcd-guard. If a
+  # member's PVC is deleted while etcd-guard is down, the pod webhook later takes that into account.
   - name: claims.etcd-guard.io
     clientConfig:
       service:
@@ -105,11 +106,11 @@ webhooks:
     matchPolicy: Equivalent
     failurePolicy: Ignore
     timeoutSeconds: 10
-    # An allow is written down in the EtcdGuard; a dry run writes nothing.
+    # An allowed deletion writes a reservation to the EtcdGuard's status. A dry run writes nothing.
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  # Warns those who write an EtcdGuard or an ExclusiveLock that asks for a component which is not installed, and refuses
-  # a change that makes an EtcdGuard invalid. It sees no other kind, and so is asked everywhere.
+  # Warns if an EtcdGuard or ExclusiveLock needs a component that is not installed, and denies a change that makes an
+  # EtcdGuard invalid. It matches only these two kinds, so it needs no namespaceSelector.
   - name: advice.etcd-guard.io
     clientConfig:
       service:
@@ -128,8 +129,8 @@ webhooks:
     timeoutSeconds: 2
     sideEffects: None
     admissionReviewVersions: [v1]
-  # The same three for namespaces that etcd-guard has labelled by itself (components/auto-protect). Nobody there has
-  # asked for protection, so nothing is refused while no replica answers; components/fail-for-etcd changes that.
+  # The webhooks for pods, StatefulSets and PVCs again, for namespaces that auto-protect has labelled. They fail open,
+  # because the owners of these namespaces did not ask for protection. components/fail-for-etcd changes that.
   - name: pods.auto.etcd-guard.io
     clientConfig:
       service:

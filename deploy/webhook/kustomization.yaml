@@ -1,8 +1,9 @@
 # kubectl apply -k deploy/webhook
 #
-# For Kubernetes 1.25 and newer; before that, and with a kubectl before 1.21: deploy/overlays/webhook/legacy.
-# 1.25 itself does not know unhealthyPodEvictionPolicy: kubectl apply --validate=warn -k deploy/webhook.
-# Only fields that every kustomize since 2.0 knows, the one inside kubectl 1.14 to 1.20 included.
+# For Kubernetes 1.25 and newer. With an older version, or with kubectl before 1.21, use deploy/overlays/webhook/legacy.
+# Kubernetes 1.25 does not know unhealthyPodEvictionPolicy, so run: kubectl apply --validate=warn -k deploy/webhook
+#
+# This file uses only fields that kustomize 2.0 supports, which is the version in kubectl 1.14 to 1.20.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -14,6 +15,6 @@ resources:
   - 50-network-policy.yaml
   - 60-webhook.yaml
 images:
-  # To take it from a registry of yours, see deploy/components/private-registry.
+  # To pull the image from your own registry, see deploy/components/private-registry.
   - name: etcd-guard
     newTag: 0.5.0

@@ -3,9 +3,9 @@ import type { Place } from './places.ts';
 import type { Objects } from './samples.ts';
 
 /*
- * The chart takes audit mode from its component like any other, with two exceptions: the webhooks' failure policies, and
- * the objects that the component removes. Both would need a condition "with that component and not in audit mode",
- * which findCondition can't express. So the samples don't show them, and the templates override them.
+ * The chart derives audit mode from its component, with two exceptions: the webhooks' failure policies, and the objects
+ * that audit mode removes. Both would need a condition such as "with component X, and not in audit mode", which
+ * findCondition can't express. So these differences are hidden from the samples, and TemplateWriter adds them itself.
  */
 
 export const IS_AUDIT_MODE = 'eq .Values.mode "audit"';
@@ -25,7 +25,7 @@ function isWebhookConfiguration(kind: string): boolean {
   return kind.endsWith('WebhookConfiguration');
 }
 
-/** Gives each sample in audit mode the webhooks and the omitted objects of the same sample without audit mode. */
+/** Copies the webhooks and the omitted objects into each audit-mode sample, from the same sample without audit mode. */
 export function hideOverriddenParts(samples: readonly Sample<Objects>[]): readonly Sample<Objects>[] {
   return samples.map(({ on, value }) => {
     if (!on.has(AUDIT_MODE)) return { on, value };

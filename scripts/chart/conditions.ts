@@ -1,10 +1,10 @@
-/** One way to install: the switches that are on, and what the manifests then contain at some place. */
+/** One rendering of the manifests, or a part of it, with the components and overlays that were turned on. */
 export interface Sample<Value> {
   readonly on: ReadonlySet<string>;
   readonly value: Value;
 }
 
-/** When something is there: with one of these switches, or without any of them; null: always. */
+/** True if any component in `anyOf` is on. With `not`, true if none of them is on. Null means always true. */
 export type Condition = { readonly not: boolean; readonly anyOf: readonly string[] } | null;
 
 /**

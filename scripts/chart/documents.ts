@@ -1,9 +1,9 @@
 import { parse } from 'yaml';
 
-/** By their text: most documents are the same in hundreds of renderings, and parsing takes longer than rendering. */
+/** Caches documents by their text. Most recur in hundreds of renderings, and parsing is slower than rendering. */
 const parsed = new Map<string, unknown>();
 
-/** The documents of a YAML stream as kustomize and Helm print it, without the empty ones. */
+/** Parses the YAML stream that kustomize or Helm prints, and drops the empty documents. */
 export function parseDocuments(stream: string): readonly unknown[] {
   return stream
     .split(/^---$/m)

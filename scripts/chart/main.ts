@@ -7,7 +7,7 @@ const ROOT = resolve(import.meta.dirname, '../..');
 
 const { stdout: kubectl } = await execa(join(ROOT, 'scripts/kubectl.sh'), { stderr: 'inherit' });
 const files = await generateFiles(ROOT, kubectl);
-// A component that is gone leaves no template behind.
+// Delete the generated templates first, so that none is left over from a removed component.
 const templates = join(ROOT, CHART, 'templates');
 for (const name of await readdir(templates)) {
   if (name.endsWith('.yaml')) await rm(join(templates, name));

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { findCondition, type Condition, type Sample } from './conditions.ts';
 
-/** Part of a manifest, with what differs between ways to install. */
+/** A part of a manifest, merged from all samples. Whatever differs between the samples has a condition. */
 export type Node =
   | { readonly kind: 'value'; readonly value: unknown }
-  /** The first whose condition holds; the last one has none. */
+  /** The first case whose condition is true applies. The last case has no condition. */
   | { readonly kind: 'choice'; readonly cases: readonly Part[] }
   | { readonly kind: 'map' | 'list'; readonly parts: readonly Part[] };
 
@@ -17,7 +17,7 @@ export interface Part {
 
 type Fields = ReadonlyMap<string, unknown>;
 
-/** Makes one tree of what each way to install has at this place. */
+/** Merges the values that the samples have at one place into a single tree. */
 export function merge(samples: readonly Sample<unknown>[]): Node {
   const maps = readAllFields(samples, getFields);
   if (maps !== undefined) return { kind: 'map', parts: mergeParts(maps) };
@@ -66,7 +66,7 @@ function mergeParts(samples: readonly Sample<Fields>[]): readonly Part[] {
   });
 }
 
-/** Returns each key once. A key that only some samples have goes before the key that follows it there. */
+/** Merges lists of keys without duplicates. A new key is inserted before the next known key of its own list. */
 function mergeOrders(orders: readonly (readonly string[])[]): readonly string[] {
   const all: string[] = [];
   for (const order of orders) {

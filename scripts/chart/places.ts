@@ -11,7 +11,7 @@ export type Place = readonly string[];
 /** A value whose default is known. */
 export type ResolvedValue = Value & { readonly defaultValue: unknown };
 
-/** `*` is any field or element. */
+/** Matches a place against a pattern of the form `KIND[/NAME] PATH`. In the path, `*` matches any field or element. */
 function matches(pattern: string, [kind = '', name = '', ...fields]: Place): boolean {
   const [object = '', path = ''] = pattern.split(' ');
   if (object !== kind && object !== `${kind}/${name}`) return false;
@@ -41,7 +41,7 @@ export function findOverride(values: readonly ResolvedValue[], place: Place) {
   return values.find(({ overrides }) => overrides !== undefined && matches(overrides, place));
 }
 
-/** The values that add a field to what stands at this place. */
+/** Lists the chart values that add a field to the map at this place. */
 export function listValuesAddedTo(values: readonly ResolvedValue[], place: Place) {
   return values.flatMap((value) => {
     const field = /[^.]+$/.exec(value.into ?? '')?.[0];
@@ -50,7 +50,7 @@ export function listValuesAddedTo(values: readonly ResolvedValue[], place: Place
   });
 }
 
-/** Gives values the default that the manifests have. Throws where they have none. */
+/** Reads the default of each value with an `at` from the manifests. Throws if the manifests lack that place. */
 export function resolveValues(values: readonly Value[], objects: Objects): readonly ResolvedValue[] {
   return values.map((value) => {
     if (value.at === undefined) return { ...value, defaultValue: value.defaultValue };
@@ -79,7 +79,7 @@ export function buildSelectorTemplate(found: unknown): string | undefined {
   return undefined;
 }
 
-/** Names and numbers that stand in more than one place. */
+/** Templates for names and numbers that appear in several places, and so are matched by their text. */
 const SCALAR_TEMPLATES: readonly (readonly [RegExp, string])[] = [
   [/^etcd-guard:\d\S*$/, '{{ include "etcd-guard.image" . }}'],
   [/^etcd-guard-serving$/, '{{ .Values.certificate.secretName }}'],

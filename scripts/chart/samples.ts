@@ -6,13 +6,13 @@ import { z } from 'zod';
 import type { Sample } from './conditions.ts';
 import { parseDocuments } from './documents.ts';
 
-/** Overlays that the chart takes up, each in place of the plain folder. */
+/** The overlays that the chart supports. Each is rendered instead of deploy/webhook. */
 const OVERLAYS = ['cert-manager', 'legacy'];
-/** To be copied and edited for each namespace; `etcd-guard init` prints the same rights. */
+/** Users copy and edit this component for each namespace. `etcd-guard init` prints the same permissions. */
 const NOT_IN_THE_CHART = ['secrets'];
-/** Others change what these add, and so come after them. */
+/** These components come first, because other components change what they add. */
 const APPLIED_FIRST = ['monitoring', 'match-conditions', 'deletion-protection'];
-/** They change the webhooks that others add. */
+/** These components come last, because they change the webhooks that other components add. */
 const APPLIED_LAST = ['etcd-only', 'fail-for-etcd', 'audit-mode'];
 /** Components that can't be rendered without another one. */
 const REQUIRED_COMPONENTS: Readonly<Record<string, string>> = {
@@ -20,7 +20,7 @@ const REQUIRED_COMPONENTS: Readonly<Record<string, string>> = {
   'fail-for-etcd': 'match-conditions',
   'auto-protect-deletion-protection': 'deletion-protection',
 };
-/** One of them is part of the other. */
+/** The overlay cert-manager already includes the component given-certificate. */
 const MUTUALLY_EXCLUSIVE = ['cert-manager', 'given-certificate'];
 const CONCURRENCY = 4;
 
@@ -30,17 +30,17 @@ const objectSchema = z.looseObject({
   metadata: z.looseObject({ name: z.string(), namespace: z.string().optional() }),
 });
 
-/** Everything that one way to install applies, by kind and name. */
+/** All objects of one rendering, keyed by `KIND/NAME`. */
 export type Objects = Readonly<Record<string, z.infer<typeof objectSchema>>>;
 
-/** The components of deploy/webhook that the chart has a switch for, in the order in which they are applied. */
+/** Lists the components of deploy/webhook that the chart supports, in the order in which they are applied. */
 export async function listComponents(root: string): Promise<readonly string[]> {
   const all = await readdir(join(root, 'deploy/webhook/components'));
   const rest = all.filter((name) => ![...APPLIED_FIRST, ...APPLIED_LAST, ...NOT_IN_THE_CHART].includes(name));
   return [...APPLIED_FIRST, ...rest.toSorted(), ...APPLIED_LAST];
 }
 
-/** The manifests as they ship, with each component and overlay, and with every two of them. */
+/** Renders the manifests on their own, with each component and overlay, and with each compatible pair of those. */
 export async function renderSamples(root: string, kubectl: string): Promise<readonly Sample<Objects>[]> {
   const components = await listComponents(root);
   const pairs = components.flatMap((one, index) => components.slice(index + 1).map((other) => [one, other]));
@@ -64,9 +64,9 @@ export async function renderSamples(root: string, kubectl: string): Promise<read
   return results;
 }
 
-/** What the kustomization with these components and overlays renders. */
+/** Renders the manifests with these components and at most one overlay. */
 export async function renderWith(root: string, kubectl: string, on: readonly string[]): Promise<Objects> {
-  // Kustomizations refer to others by relative paths only.
+  // The directory is inside the repository, because kustomize accepts only relative paths to other kustomizations.
   const folder = await mkdtemp(join(root, '.chart.'));
   try {
     const overlay = on.find((name) => OVERLAYS.includes(name));
@@ -85,7 +85,7 @@ export async function renderWith(root: string, kubectl: string, on: readonly str
   }
 }
 
-/** By kind and name; no two namespaces have the same ones. */
+/** Parses rendered manifests. The key omits the namespace, because kind and name are unique in these manifests. */
 export function parseObjects(text: string): Objects {
   const all = parseDocuments(text).map((document) => objectSchema.parse(document));
   return Object.fromEntries(all.map((one) => [`${one.kind}/${one.metadata.name}`, one]));

@@ -19,14 +19,14 @@ type Lines = readonly string[];
 /** Conditions for rendering an object, in addition to those of the components that add it. */
 const CONDITIONS_BY_KIND: Readonly<Record<string, string>> = {
   CustomResourceDefinition: '.Values.crds.enabled',
-  // Otherwise it is that of the release, which Helm itself makes.
+  // If the release is installed in the namespace etcd-guard, Helm creates that namespace itself.
   Namespace: 'ne .Release.Namespace "etcd-guard"',
   NetworkPolicy: '.Values.networkPolicy.enabled',
   PodDisruptionBudget: 'dig "enabled" true (.Values.podDisruptionBudget | default dict)',
   ResourceQuota: '.Values.priorityClassName',
 };
 
-/** Components and overlays that other values than a switch of their own turn on. */
+/** Conditions for the components and overlays that have no `NAME.enabled` switch of their own. */
 const CONDITIONS_BY_COMPONENT: Readonly<Record<string, string>> = {
   legacy: 'include "etcd-guard.legacy" .',
   'cert-manager': 'eq .Values.certificate.source "cert-manager"',
@@ -47,7 +47,7 @@ export function hasSwitch(component: string): boolean {
   return !(component in CONDITIONS_BY_COMPONENT);
 }
 
-/** Values whose entries are merged into a place, by the object's kind or by its kind and name. */
+/** Values whose entries are added to a map or list of the manifests. The keys have the form `KIND[/NAME] PATH`. */
 const MERGED_VALUES: Readonly<Record<string, string>> = {
   'Deployment spec.template.metadata.labels': '.Values.podLabels',
   'Deployment spec.template.metadata.annotations': '.Values.podAnnotations',
@@ -57,7 +57,7 @@ const MERGED_VALUES: Readonly<Record<string, string>> = {
   'ClusterRole/etcd-guard-locks rules': 'include "etcd-guard.lockRights" . | fromYamlArray',
 };
 
-/** Writes manifests as templates of Helm. */
+/** Writes merged manifests as Helm templates. */
 export class TemplateWriter {
   readonly #values: readonly ResolvedValue[];
   /** Named templates for the current object. Helm accepts them only outside of any condition. */
@@ -67,7 +67,7 @@ export class TemplateWriter {
     this.#values = values;
   }
 
-  /** One object; its key is its kind and name. */
+  /** Writes the template for one object, whose key is `KIND/NAME`. */
   writeObject({ key, when, node }: Part): string {
     const place = key.split('/');
     const condition = joinConditions([
@@ -79,7 +79,7 @@ export class TemplateWriter {
     return `${[...wrapInCondition(condition, '', lines), ...this.#definitions.splice(0)].join('\n')}\n`;
   }
 
-  /** Fields or elements, each on lines of its own. */
+  /** Writes the fields of a map or the elements of a list, each inside its condition. */
   #writeInner(node: Node, place: Place, indent: number): Lines {
     if (node.kind === 'value' || node.kind === 'choice') {
       throw new Error(`${place.join(' ')}: expected a map or a list in every variant`);
@@ -188,7 +188,7 @@ export class TemplateWriter {
     const value = findValueAt(this.#values, place, found);
     if (value === undefined) return buildSelectorTemplate(found);
     if (value.webhookTemplates !== undefined) return value.webhookTemplates[getWebhookField(place)];
-    // `helm upgrade --reuse-values` brings no default for a new value.
+    // Repeat the default in the template, because `helm upgrade --reuse-values` ignores the defaults of new values.
     if (node.kind === 'list') {
       return `.Values.${value.name} | default (fromJsonArray \`${JSON.stringify(found)}\`) | toYaml`;
     }
@@ -205,7 +205,7 @@ export class TemplateWriter {
     return [...lines, `${pad}{{- end }}`];
   }
 
-  /** With the labels and annotations that Helm and values bring for all objects. */
+  /** Writes an object's metadata, and adds the labels and annotations that all objects of the chart get. */
   #writeMetadata(node: Node, place: Place): Lines {
     const parts = node.kind === 'map' ? node.parts : [];
     const [kind = ''] = place;
@@ -247,7 +247,7 @@ export class TemplateWriter {
   }
 }
 
-/** Writes a field that is there only if its value is set. With a default of null, false and 0 count as set. */
+/** Writes a field that is rendered only if its value is set. If the default is null, then false and 0 count as set. */
 function writeOptionalField(field: string, { name, defaultValue }: ResolvedValue, indent: number): Lines {
   const pad = ' '.repeat(indent);
   if (defaultValue === null) {
@@ -281,7 +281,7 @@ function wrapInCondition(condition: string | null, pad: string, lines: Lines): L
   return [`${pad}{{- if ${condition} }}`, ...lines, `${pad}{{- end }}`];
 }
 
-/** Writes a webhook's failurePolicy so that audit mode overrides whatever components and other values make of it. */
+/** Writes a webhook's failurePolicy so that it is Ignore in audit mode, whatever components and values set. */
 function failOpenInAuditMode(pad: string, enforcing: Lines): Lines {
   return [
     `${pad}{{- if ${IS_AUDIT_MODE} }}`,
@@ -299,7 +299,7 @@ function nameFirst(parts: readonly Part[]): readonly Part[] {
   return first === undefined ? parts : [first, ...parts.filter((part) => part !== first)];
 }
 
-/** What stands here if no component changes it; otherwise undefined. */
+/** Converts a node to a plain value. Returns undefined if any part of the node depends on a component. */
 function toPlain(node: Node): unknown {
   if (node.kind === 'value') return node.value;
   if (node.kind === 'choice' || node.parts.some(({ when }) => when !== null)) return undefined;

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { MODES } from '../../src/webhook/admission/mode.ts';
 
-/** As far as JSON Schema is used for values. */
+/** The subset of JSON Schema that the chart's values use. */
 export interface Schema {
   readonly type?: string | readonly string[];
   readonly enum?: readonly string[];
@@ -14,19 +14,19 @@ export interface Schema {
   readonly propertyNames?: { readonly not: { readonly enum: readonly string[] } };
 }
 
-/** A value of the chart. Its template must work without it: `helm upgrade --reuse-values` brings no new defaults. */
+/** A chart value. Its template must work if it is missing, because `helm upgrade --reuse-values` adds no defaults. */
 export interface Value {
   /** The dotted path. */
   readonly name: string;
   readonly description: string;
   readonly schema: Schema;
-  /** Where a manifest has it: kind, then fields. The default is what stands there. */
+  /** The field that the value replaces, as `KIND[/NAME] PATH`. The default is read from that field. */
   readonly at?: string;
-  /** The same for webhooks, whose names have dots: the template for `NAME FIELD` of each. */
+  /** Templates keyed by `WEBHOOK FIELD`. Used instead of `at`, whose paths can't contain the dots of webhook names. */
   readonly webhookTemplates?: Readonly<Record<string, string>>;
-  /** Where it is put if it is set. A list is appended to that of the manifests. */
+  /** The field that the value is written to, if it is set. A list is appended to the list in the manifests. */
   readonly into?: string;
-  /** The map of the manifests that it is merged into. */
+  /** The map in the manifests that the value is merged into. */
   readonly overrides?: string;
   /** The default, if there is no `at`. */
   readonly defaultValue?: unknown;
@@ -34,7 +34,7 @@ export interface Value {
 
 const STRING = { type: 'string' };
 const BOOLEAN = { type: 'boolean' };
-/** null leaves it to the chart. */
+/** With null, the chart or Kubernetes chooses the setting. */
 const NULLABLE_BOOLEAN = { type: ['boolean', 'null'] };
 const PORT = { type: 'integer', minimum: 1024, maximum: 65_535 };
 const MAP = { type: 'object' };
@@ -53,10 +53,10 @@ function setFailurePolicies(webhooks: readonly string[], template: string): Reco
   return Object.fromEntries(webhooks.map((name) => [`${name}.etcd-guard.io failurePolicy`, template]));
 }
 
-/** Kubernetes has no FailForEtcd. What that closes is in the component fail-for-etcd. */
+/** FailForEtcd counts as Ignore here. The component fail-for-etcd sets Fail on the webhooks that match etcd. */
 const IS_FAIL = 'eq .Values.autoProtect.failurePolicy "Fail"';
 
-/** Every value but the switches of components, in the order of values.yaml. */
+/** All values except the components' switches and settings, in the order of values.yaml. */
 export const VALUES: readonly Value[] = [
   {
     name: 'mode',
@@ -480,7 +480,7 @@ export const COMPONENT_VALUES: readonly Value[] = [
     },
     defaultValue: [],
   },
-  // Not webhook.port: installations that set it beside hostNetwork listen on 10443, and their firewalls expect that.
+  // Separate from webhook.port, which has no effect on the host network: users' firewalls expect port 10443.
   {
     name: 'hostNetwork.port',
     description: 'The host port for the webhook, in place of `webhook.port`.',

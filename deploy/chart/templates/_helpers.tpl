@@ -12,7 +12,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 {{- end -}}
 
-{{- /* Of an object: the root and its kind. */}}
+{{- /* The annotations of an object. Takes a list of the root context and the object's kind. */}}
 {{- define "etcd-guard.annotations" -}}
 {{- $ := index . 0 }}
 {{- $kind := index . 1 }}
@@ -29,14 +29,14 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 {{- end -}}
 
-{{- /* Absent unless it is given: what etcd-guard or cert-manager has written outlives an upgrade. */}}
+{{- /* Omitted unless the value is set, so that an upgrade keeps the caBundle that etcd-guard or cert-manager wrote. */}}
 {{- define "etcd-guard.caBundle" -}}
 {{- if and (eq .Values.certificate.source "secret") .Values.certificate.caBundle -}}
 caBundle: {{ b64enc .Values.certificate.caBundle }}
 {{- end }}
 {{- end -}}
 
-{{- /* The namespaceSelector as expressions, for webhooks that add one of their own. */}}
+{{- /* The value namespaceSelector as matchExpressions, so that a webhook can add its own expression. */}}
 {{- define "etcd-guard.protected" -}}
 {{- range $key, $value := .Values.namespaceSelector.matchLabels }}
 - key: {{ $key }}
@@ -48,7 +48,7 @@ caBundle: {{ b64enc .Values.certificate.caBundle }}
 {{- end }}
 {{- end -}}
 
-{{- /* The same in CEL, for the policy of deletion protection. */}}
+{{- /* The value namespaceSelector in CEL, for the admission policy of deletion protection. */}}
 {{- define "etcd-guard.isSelected" -}}
 {{- $all := list }}
 {{- range include "etcd-guard.protected" . | fromYamlArray }}
@@ -61,12 +61,12 @@ caBundle: {{ b64enc .Values.certificate.caBundle }}
 {{- join " && " $all | default "true" }}
 {{- end -}}
 
-{{- /* Whether the server knows neither policy/v1 as it is today nor CEL in definitions. */}}
+{{- /* True before Kubernetes 1.25, where the chart uses policy/v1beta1 and CRDs without CEL rules. */}}
 {{- define "etcd-guard.legacy" -}}
 {{- if semverCompare "<1.25.0-0" .Capabilities.KubeVersion.Version }}true{{ end }}
 {{- end -}}
 
-{{- /* Whether the API server decides what it can by itself: for good since 1.30. */}}
+{{- /* True if the webhooks get match conditions, which are stable since Kubernetes 1.30. */}}
 {{- define "etcd-guard.matchConditions" -}}
 {{- $enabled := .Values.matchConditions.enabled }}
 {{- if kindIs "invalid" $enabled }}
@@ -75,7 +75,7 @@ caBundle: {{ b64enc .Values.certificate.caBundle }}
 {{- if $enabled }}true{{ end }}
 {{- end -}}
 
-{{- /* Whether it asks about pods that look like etcd only; not by itself where that would end the protection of some. */}}
+{{- /* True if the webhook is called only for pods that look like etcd. Off by default if a pod could lose its protection. */}}
 {{- define "etcd-guard.etcdOnly" -}}
 {{- $enabled := .Values.webhook.etcdOnly }}
 {{- if kindIs "invalid" $enabled }}
@@ -84,12 +84,12 @@ caBundle: {{ b64enc .Values.certificate.caBundle }}
 {{- if $enabled }}true{{ end }}
 {{- end -}}
 
-{{- /* Rendered for a cluster that has EtcdGuards, but without a look at it, as by Argo CD: their pods can't be checked. */}}
+{{- /* True if the cluster has the EtcdGuard CRD but lookup does not work, as in Argo CD. Protected pods can't be checked then. */}}
 {{- define "etcd-guard.unseen" -}}
 {{- if and (.Capabilities.APIVersions.Has "etcd-guard.io/v1alpha1/EtcdGuard") (not (lookup "v1" "Namespace" "" "kube-system")) }}true{{ end }}
 {{- end -}}
 
-{{- /* Guarded pods that don't look like etcd. Those whose guard selects by a label of etcd do. */}}
+{{- /* Lists the protected pods that don't look like etcd. Skips EtcdGuards that select by a label value containing "etcd". */}}
 {{- define "etcd-guard.hidden" -}}
 {{- if .Capabilities.APIVersions.Has "etcd-guard.io/v1alpha1/EtcdGuard" }}
 {{- range (lookup "etcd-guard.io/v1alpha1" "EtcdGuard" "" "").items }}

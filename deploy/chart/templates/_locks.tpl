@@ -1,4 +1,4 @@
-{{- /* For locks on what exclusiveLocks.resources names, with the group after the first dot. */}}
+{{- /* Webhook rules for exclusiveLocks.resources, whose entries have the form RESOURCE.GROUP. */}}
 {{- define "etcd-guard.lockRules" -}}
 {{- range .Values.exclusiveLocks.resources }}
 {{- $named := splitn "." 2 . }}
@@ -10,7 +10,7 @@
 {{- end }}
 {{- end -}}
 
-{{- /* To count them, and to read the labels of what is scaled. Whoever may list Secrets may read them all. */}}
+{{- /* Permissions to count those resources and read their labels. Secrets are omitted, because listing reveals their data. */}}
 {{- define "etcd-guard.lockRights" -}}
 {{- range without (.Values.exclusiveLocks.resources | default list) "secrets" }}
 {{- $named := splitn "." 2 . }}

@@ -1,14 +1,14 @@
-# The one place for image names, tags and pull secrets, for clusters that can't reach a public
-# registry. Put in yours, then:
+# Sets the image names, tags and pull secret, for clusters that can't reach a public registry. Replace the example
+# values below with your own, and then run:
 #
 #   kubectl apply -k deploy/overlays/webhook/private-registry
 #   kubectl apply -k deploy/overlays/etcd/private-registry
 #
-# The pull secret has to exist in the namespaces etcd-guard and etcd:
+# The pull secret must exist in the namespaces etcd-guard and etcd:
 #
 #   kubectl create secret docker-registry registry -n etcd-guard --docker-server=… --docker-username=… --docker-password=…
 #
-# A cluster that pulls without a secret needs no patch: leave it out.
+# If your cluster needs no pull secret, remove the patch.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 images:

@@ -1,5 +1,5 @@
-# Five members, which can spare two. For a new cluster: an existing one grows member by member
-# (deploy/etcd/README.md).
+# Five members, so that the cluster tolerates two failures. Use this only for a new cluster. To grow an existing
+# cluster, add one member at a time (deploy/etcd/README.md).
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

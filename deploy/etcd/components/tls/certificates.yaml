@@ -1,5 +1,5 @@
-# The three Secrets of this component, made and renewed by cert-manager: kubectl apply -f. The
-# namespace has to exist.
+# Lets cert-manager issue and renew the three Secrets that this component requires. Create the namespace first, and then
+# apply this file with kubectl apply -f.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
@@ -74,7 +74,7 @@ spec:
     - etcd-client.etcd.svc
     - localhost
   ipAddresses: [127.0.0.1]
-  # etcd's own gateway shows the server's certificate as a client.
+  # etcd's gRPC gateway uses the server certificate as its client certificate.
   usages: [digital signature, server auth, client auth]
   privateKey:
     algorithm: ECDSA

@@ -1,13 +1,13 @@
-# TLS between members and for clients, with client certificates asked for on both. Three Secrets of
-# type kubernetes.io/tls with a ca.crt each have to be there before the members start:
+# Enables TLS for peers and clients, and requires client certificates from both. Before the members start, these Secrets
+# of type kubernetes.io/tls must exist, each with a ca.crt:
 #
-#   etcd-peer-tls     what members show each other
-#   etcd-server-tls   what members show clients
-#   etcd-client-tls   what etcd-guard shows members, and you with etcdctl
+#   etcd-peer-tls     the certificate that members present to each other
+#   etcd-server-tls   the certificate that members present to clients
+#   etcd-client-tls   the client certificate for etcd-guard and etcdctl
 #
-# make-certificates.sh beside this file makes them with openssl; certificates.yaml has cert-manager
-# make them (kubectl apply -f). For a new cluster: the members of an existing one can't change from
-# http to https all at once.
+# Create the Secrets with make-certificates.sh (openssl), or apply certificates.yaml (cert-manager).
+#
+# Use this only for a new cluster: the members of an existing cluster can't switch from http to https all at once.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -59,8 +59,8 @@ issue() {
   rm "$1.csr" "$1.ext"
 }
 
-# By name and not by wildcard: etcd looks each name up and compares it with the peer's address. Five,
-# so that a cluster of three can grow.
+# List each name instead of a wildcard, because etcd resolves the names and compares them with the peer's address. There
+# are five names, so that a cluster of three members can grow.
 members=''
 for ordinal in 0 1 2 3 4; do members+="DNS:etcd-$ordinal.$domain,"; done
 

@@ -1,5 +1,5 @@
-# etcd-guard may read the one Secret that its EtcdGuard names. Not called as in deploy/webhook/components/secrets,
-# which a kustomization may have besides, such as for a password.
+# Lets etcd-guard read the Secret that the EtcdGuard names. The Role's name differs from that in
+# deploy/webhook/components/secrets, so that a kustomization can include both, for example to add a password.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,4 +1,4 @@
-# Without the EtcdGuard and the namespace's label, which auto-protect creates.
+# The example etcd cluster without the EtcdGuard and the namespace's label, because auto-protect creates both.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,5 @@
-# etcd with five members.
-# With other components beside it: a kustomization of your own with the ones you want.
+# The example etcd cluster with five members. To combine components, write your own kustomization
+# (deploy/etcd/README.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

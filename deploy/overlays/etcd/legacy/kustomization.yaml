@@ -1,5 +1,5 @@
-# For servers before Kubernetes 1.21, which have PodDisruptionBudgets as policy/v1beta1 only; also with a
-# kubectl before 1.21.
+# For Kubernetes before 1.21, which has PodDisruptionBudgets only in policy/v1beta1. Also works with kubectl before
+# 1.21.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 bases:

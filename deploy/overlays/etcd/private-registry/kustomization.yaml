@@ -1,4 +1,4 @@
-# etcd from a registry of yours: put its name into deploy/components/private-registry first.
+# Pulls etcd from your own registry. First set the registry's name in deploy/components/private-registry.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,5 @@
-# etcd with TLS; make the certificates first (deploy/etcd/components/tls).
-# With other components beside it: a kustomization of your own with the ones you want.
+# The example etcd cluster with TLS. Create the certificates first (deploy/etcd/components/tls). To combine components,
+# write your own kustomization (deploy/etcd/README.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

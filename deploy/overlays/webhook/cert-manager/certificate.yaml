@@ -1,5 +1,5 @@
-# A CA of its own below a self-signed root, so that a renewed certificate is trusted before it
-# is served: the caBundle changes only when the CA does.
+# A self-signed CA issues the serving certificate. The API server therefore trusts a renewed certificate at once, and
+# the caBundle changes only when the CA does.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
@@ -18,7 +18,7 @@ spec:
   commonName: etcd-guard-ca
   secretName: etcd-guard-ca
   duration: 87600h
-  # With the same key a renewed CA vouches for the certificates that the old one signed.
+  # Keep the key, so that certificates signed before a renewal of the CA stay valid.
   privateKey:
     algorithm: ECDSA
     size: 256

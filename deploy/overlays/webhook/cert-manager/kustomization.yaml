@@ -1,4 +1,4 @@
-# cert-manager makes the certificate and writes the caBundle. It has to be installed before.
+# Lets cert-manager issue the serving certificate and write the caBundle. Install cert-manager first.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,6 +1,5 @@
-# While no replica answers, everything is let through instead of nothing. That is the moment when etcd
-# may be about to lose its quorum: take this only where a stuck drain costs more than a lost cluster.
-# Refusals are as strict as ever while a replica answers.
+# While etcd-guard is down, pod deletions and evictions are allowed without a check, so etcd can lose its quorum. Use
+# this only where a blocked drain costs more than the loss of an etcd cluster. While etcd-guard is up, nothing changes.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

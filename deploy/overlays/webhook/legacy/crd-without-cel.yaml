@@ -1,4 +1,4 @@
-# For servers before Kubernetes 1.25: takes the CEL rules out of webhook/10-crd.yaml.
+# Removes the CEL rules from deploy/webhook/10-crd.yaml, for Kubernetes before 1.25.
 - op: test
   path: /spec/versions/0/name
   value: v1alpha1

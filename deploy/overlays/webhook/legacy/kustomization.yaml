@@ -1,6 +1,7 @@
-# For servers before Kubernetes 1.25: PodDisruptionBudgets as policy/v1beta1, and a CRD without CEL. The
-# oldest server it has been run on is 1.20. With a kubectl before 1.21 too, whose kustomize knows no
-# "components" and no "resources" that are folders; newer ones say that "bases" is deprecated.
+# For Kubernetes 1.20 to 1.24: the PodDisruptionBudget uses policy/v1beta1, and the CRD has no CEL rules.
+#
+# This file uses "bases", because kubectl before 1.21 supports neither "components" nor directories in "resources".
+# Newer versions of kubectl warn that "bases" is deprecated.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 bases:

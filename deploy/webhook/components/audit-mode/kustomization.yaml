@@ -1,9 +1,10 @@
 # etcd-guard allows every request, and only reports what it would deny (docs/audit-mode.md).
 #
-# It changes what the other components have added: list it last. A kustomization's own patches run after its components,
-# so if yours set args, failurePolicy or validationActions, list it in a second kustomization on top of yours.
+# List this component last, because it changes what the other components add. A kustomization's own patches run after
+# its components. So if your patches set args, failurePolicy or validationActions, list this component in a second
+# kustomization that includes yours.
 #
-# A target that matches nothing is skipped, so it needs no other component.
+# It requires no other component, because kustomize skips a patch whose target matches nothing.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

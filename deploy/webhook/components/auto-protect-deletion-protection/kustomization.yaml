@@ -1,7 +1,7 @@
-# With auto-protect: its EtcdGuards get deletion protection (docs/deletion-protection.md).
+# Turns on deletion protection in the EtcdGuards that auto-protect creates (docs/deletion-protection.md).
 #
-# It needs the component deletion-protection, which the folder deploy has: otherwise list that one before it.
-# Its policy is a copy of that component's, so a patch of your own has to change both.
+# It requires the component deletion-protection. deploy/kustomization.yaml includes that component; otherwise list it
+# before this one. This component copies that component's policy, so your own patches must change both policies.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:
@@ -11,7 +11,8 @@ patches:
     target:
       kind: Deployment
       name: etcd-guard
-  # Changes nothing, but fails without the component deletion-protection. To include that would clash with the folder deploy.
+  # This patch changes nothing, but fails if the component deletion-protection is missing. Including that component here
+  # would conflict with deploy/kustomization.yaml, which includes it too.
   - patch: |-
       apiVersion: admissionregistration.k8s.io/v1
       kind: ValidatingAdmissionPolicyBinding

@@ -1,9 +1,10 @@
-# For up to half a minute after its start an API server may not know the kind EtcdGuard, and then skips the policy
-# deletion-protection.etcd-guard.io (kubernetes/kubernetes#124237). This one needs the same kind and fails closed. It
-# also refuses if the CRD is deleted, and then its name is all that the refusal shows of etcd-guard.
+# For up to 30 seconds after it starts, an API server may not know the kind EtcdGuard, and then skips the policy
+# deletion-protection.etcd-guard.io (kubernetes/kubernetes#124237). This copy needs the same kind, but fails closed. It
+# also denies deletions if the CRD is missing. That error mentions etcd-guard only through this policy's name.
 #
-# It gets that policy's rules from kustomization.yaml. `true` would not do: each policy waits a second for the first
-# list of EtcdGuards, which can arrive after the other was skipped and in time for this one.
+# kustomization.yaml copies the rules from the other policy. A rule that is always true would not be enough: each policy
+# waits one second for the first list of EtcdGuards, which can arrive too late for the other policy but in time for this
+# one.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -4,7 +4,7 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --auto-protect-secrets
-# Commands that are run in the pod have the same permissions, and don't see that flag.
+# Tells commands that you run in the pod about the permission, because they can't see the flag above.
 - op: add
   path: /spec/template/spec/containers/0/env/-
   value:

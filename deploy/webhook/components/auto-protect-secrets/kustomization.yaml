@@ -1,5 +1,5 @@
-# With auto-protect: lets etcd-guard read the Secrets of all namespaces, for etcds that ask for a certificate or a
-# password. docs/security.md says what that means.
+# Lets etcd-guard read the Secrets of all namespaces, so that auto-protect can protect etcd clusters that require a
+# client certificate or a password. docs/security.md explains the risk.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

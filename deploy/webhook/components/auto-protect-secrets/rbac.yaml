@@ -3,8 +3,8 @@ kind: ClusterRole
 metadata:
   name: etcd-guard-auto-protect-secrets
 rules:
-  # get: the certificates and passwords that EtcdGuards name.
-  # list: to find a client certificate that an etcd takes, in its namespace.
+  # get: read the certificates and passwords that EtcdGuards name.
+  # list: search an etcd cluster's namespace for a client certificate that the cluster accepts.
   - apiGroups: ['']
     resources: [secrets]
     verbs: [get, list]

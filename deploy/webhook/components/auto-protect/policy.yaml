@@ -1,5 +1,5 @@
-# Holds etcd-guard's account to its own label and its own EtcdGuards. Without this, the permission to patch namespaces
-# could lift Pod Security.
+# These policies restrict etcd-guard's service account to its own namespace label and its own EtcdGuards. Without them,
+# the permission to patch namespaces could be used to turn off Pod Security.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -47,7 +47,7 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
-    # Not their status, which it writes of all.
+    # The status subresource is not restricted, because etcd-guard writes the status of every EtcdGuard.
     resourceRules:
       - apiGroups: [etcd-guard.io]
         apiVersions: ['*']

@@ -1,26 +1,27 @@
-# What auto-protect needs beyond ../../20-rbac.yaml. RBAC can't narrow the writes; policy.yaml does.
+# The permissions that auto-protect needs in addition to ../../20-rbac.yaml. RBAC can't restrict the writes any further,
+# so policy.yaml does.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: etcd-guard-auto-protect
 rules:
-  # create, patch, delete: the EtcdGuards that it makes.
+  # create, patch, delete: manage the EtcdGuards that auto-protect creates.
   - apiGroups: [etcd-guard.io]
     resources: [etcdguards]
     verbs: [create, patch, delete]
-  # list, watch: etcds are found by their StatefulSets.
+  # list, watch: find etcd clusters by their StatefulSets.
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [list, watch]
-  # list, watch: the etcds of operators that make bare pods are found by their headless Services.
+  # list, watch: find etcd clusters by their headless Services, if an operator creates the pods directly.
   - apiGroups: ['']
     resources: [services]
     verbs: [list, watch]
-  # get: the config files, scripts and variables that tell how an etcd listens.
+  # get: read etcd's config files, scripts and variables, to find out how to connect to it.
   - apiGroups: ['']
     resources: [configmaps]
     verbs: [get]
-  # patch: the label etcd-guard.io/protect=auto.
+  # patch: add the label etcd-guard.io/protect=auto.
   - apiGroups: ['']
     resources: [namespaces]
     verbs: [patch]

@@ -4,11 +4,11 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --client-ca=/etc/etcd-guard/client-ca/ca.crt
-# The common name, or a DNS name, of what the API servers present.
+# The common name or a DNS name in the API servers' client certificate.
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --client-name=kube-apiserver-webhooks
-# Without the ConfigMap new pods can't start: the rollout fails instead of waiting.
+# If the ConfigMap is missing, new pods can't start. Report the rollout as failed after two minutes.
 - op: add
   path: /spec/progressDeadlineSeconds
   value: 120

@@ -8,7 +8,7 @@ patches:
     target:
       kind: Deployment
       name: etcd-guard
-  # Merged, so that the volumes of other components and overlays stay.
+  # A strategic merge patch keeps the volumes that other components and overlays add.
   - patch: |
       apiVersion: apps/v1
       kind: Deployment

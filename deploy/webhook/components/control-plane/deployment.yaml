@@ -10,7 +10,7 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --control-plane-key=/etc/etcd-guard/node/healthcheck-client.key
-# Without a node for them new pods can't start: the rollout fails instead of waiting.
+# If no node matches the affinity, new pods can't start. Report the rollout as failed after two minutes.
 - op: add
   path: /spec/progressDeadlineSeconds
   value: 120

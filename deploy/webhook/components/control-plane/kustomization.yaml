@@ -1,8 +1,8 @@
 # For kubeadm control planes (deploy/control-plane): runs etcd-guard as root on the control-plane nodes, and connects to
-# their etcd with kubeadm's client certificate. The container has no capabilities, but can read the files of that
-# directory, which give access to all of the cluster's data.
+# their etcd with kubeadm's client certificate. The container has no capabilities, but can read the files in
+# /etc/kubernetes/pki/etcd, which give access to all of the cluster's data.
 #
-# For k3s, RKE2 and k0s, which have other files, etcd-guard init -n kube-system prints the same.
+# k3s, RKE2 and k0s use other files. For those, `etcd-guard init -n kube-system` prints the equivalent settings.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
@@ -14,7 +14,7 @@ patches:
     target:
       kind: Namespace
       name: etcd-guard
-  # Merged, so that the volumes of other components and overlays stay.
+  # A strategic merge patch keeps the volumes that other components and overlays add.
   - patch: |
       apiVersion: apps/v1
       kind: Deployment

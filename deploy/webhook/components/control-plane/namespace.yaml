@@ -1,4 +1,4 @@
-# Neither "restricted" nor "baseline" allows folders of a node.
+# Neither "restricted" nor "baseline" allows hostPath volumes.
 - op: replace
   path: /metadata/labels/pod-security.kubernetes.io~1enforce
   value: privileged

@@ -1,12 +1,12 @@
-# Tools retry a deletion for ever, so they find any moment in which etcd-guard does not answer. The API server evaluates
-# this policy itself, once for each EtcdGuard (`params`) in the namespace of the request.
+# The API server evaluates this policy itself, once for each EtcdGuard (`params`) in the request's namespace. The
+# webhook alone is not enough: tools retry a deletion forever, so they would find a moment in which etcd-guard is down.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: deletion-protection.etcd-guard.io
 spec:
-  # Without the CRD of EtcdGuards, Fail would refuse to delete any namespace or PVC of the cluster. The component
-  # auto-protect-deletion-protection adds a policy that fails closed in labelled namespaces only.
+  # With Fail, no namespace or PVC in the cluster could be deleted while the EtcdGuard CRD is missing. The component
+  # auto-protect-deletion-protection adds a policy that fails closed, but only in labelled namespaces.
   failurePolicy: Ignore
   paramKind:
     apiVersion: etcd-guard.io/v1alpha1
@@ -29,7 +29,7 @@ spec:
   matchConditions:
     - name: has-deletion-protection
       expression: params.spec.?policy.?deletionProtection.orValue(false) == true
-    # The other entries are those of pods whose data is not on a PVC.
+    # Entries without a claim belong to pods whose data is not on a PVC.
     - name: has-recorded-a-claim
       expression: params.?status.?volumes.orValue({}).exists(uid, has(params.status.volumes[uid].claim))
     - name: not-terminating
@@ -40,31 +40,31 @@ spec:
         request.userInfo.?groups.orValue([]).exists(group, entry == 'group:' + group) :
         entry == request.userInfo.username)
   variables:
-    # Objects are told by oldObject: request.name is empty when a collection is deleted. With dyn(), since each
-    # expression is type-checked against all three kinds.
+    # Use oldObject to identify the object, because request.name is empty when a collection is deleted. dyn() is needed
+    # because each expression is type-checked against all three kinds.
     - name: target
       expression: dyn(oldObject)
     - name: guard
       expression: dyn(params)
     - name: annotations
       expression: variables.target.metadata.?annotations.orValue({})
-    # Of a request for a namespace, namespaceObject is null: these four are for the other kinds.
+    # namespaceObject is null in a request for a namespace, so the next four variables apply only to the other kinds.
     - name: isNamespaceTerminating
       expression: has(namespaceObject.metadata.deletionTimestamp)
     - name: labels
       expression: namespaceObject.metadata.?labels.orValue({})
-    # The namespaceSelector of the webhooks. The chart writes its value here; with kustomize, patch both.
+    # Must match the webhooks' namespaceSelector. The chart sets both from one value; with kustomize, patch both.
     - name: isSelected
       expression: >-
         ('etcd-guard.io/protect' in variables.labels && variables.labels['etcd-guard.io/protect'] in ['enabled'])
     - name: isReviewed
       expression: variables.isSelected || variables.labels[?'etcd-guard.io/protect'].orValue('') == 'auto'
-    # Where controllers have no accounts of their own, each is system:kube-controller-manager.
+    # If controllers don't use separate service accounts, they all run as system:kube-controller-manager.
     - name: isGarbageCollector
       expression: >-
         request.userInfo.username in
         ['system:serviceaccount:kube-system:generic-garbage-collector', 'system:kube-controller-manager']
-    # CEL has no clock. An end before etcd-guard's last check has surely passed; a later one counts as one to come.
+    # CEL has no clock, so break-glass counts as expired only if it ended before etcd-guard's last check.
     - name: hasBreakGlass
       expression: >-
         variables.annotations[?'etcd-guard.io/break-glass'].orValue('').trim() != '' &&
@@ -72,12 +72,12 @@ spec:
         end.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?([Zz]|[+-][0-9]{2}:[0-9]{2})$') &&
         timestamp(end.upperAscii()) > timestamp(variables.guard.status.?lastCheckTime.orValue('1970-01-01T00:00:00Z'))
         ).orValue(true)
-    # It retries for ever, and would find a moment in which the member is down or etcd-guard is not asked.
+    # The garbage collector retries forever, and would find a moment in which the member or etcd-guard is down.
     - name: isKeptFromCollector
       expression: >-
         variables.isGarbageCollector &&
         !variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false)
-    # The rest are parts of the messages.
+    # The remaining variables are used in the messages.
     - name: cluster
       expression: "'etcd cluster ' + request.namespace + '/' + variables.guard.metadata.name"
     - name: isGuardManaged
@@ -99,8 +99,9 @@ spec:
       messageExpression: >-
         'This namespace has the data of ' + variables.cluster + ', which has deletion protection.
         To delete the data, first ' + variables.lift
-    # In a namespace that is Terminating nothing is kept, or it would hang. The garbage collector takes an EtcdGuard that
-    # PVCs own only after the last of them. PVCs become owners some time after they are recorded.
+    # An EtcdGuard can be deleted in a Terminating namespace, which would otherwise hang. The garbage collector can
+    # delete an EtcdGuard that PVCs own, because it does so only after the last of those PVCs is gone. The owner is
+    # checked because a PVC becomes an owner only some time after it is recorded.
     - expression: >-
         variables.target.metadata.uid != variables.guard.metadata.uid ||
         variables.isNamespaceTerminating ||
@@ -111,7 +112,7 @@ spec:
       messageExpression: >-
         'This EtcdGuard keeps the PVCs of ' + variables.cluster + ', which has deletion protection.
         To leave them unprotected, first ' + variables.lift
-    # The PVCs of an etcd that has a leader are left to the webhook, which lets a member be replaced.
+    # While etcd has a leader, the webhook decides about PVCs, so that a member can still be replaced.
     - expression: >-
         !variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() ||
         variables.isNamespaceTerminating ||

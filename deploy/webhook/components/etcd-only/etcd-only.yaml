@@ -10,7 +10,7 @@
 - op: test
   path: /webhooks/5/name
   value: statefulsets.auto.etcd-guard.io
-# Of an eviction only the Eviction is there, so that all of them are asked about.
+# Every eviction is sent to the webhook, because an Eviction object does not contain the pod.
 - op: add
   path: /webhooks/0/matchConditions/-
   value: &pods
@@ -25,7 +25,7 @@
       ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'].exists(part, word.contains(part))) ||
       (has(one.env) && one.env.exists(variable, variable.name.startsWith('ETCD_'))) ||
       (has(one.ports) && one.ports.exists(port, port.containerPort in [2379, 2380])))
-# Backups and defragmentations carry the labels of etcd, and are no members.
+# The pods of backup and defragmentation Jobs often have etcd's labels, but are not members.
 - op: add
   path: /webhooks/0/matchConditions/-
   value: &no-job
@@ -33,7 +33,7 @@
     expression: >-
       request.operation != 'DELETE' || !has(oldObject.metadata.ownerReferences) ||
       !oldObject.metadata.ownerReferences.exists(owner, owner.kind == 'Job' && has(owner.controller) && owner.controller)
-# A Scale does not show the pods.
+# A Scale object has no pod template, so it always passes this condition.
 - op: add
   path: /webhooks/1/matchConditions/-
   value: &statefulsets
@@ -48,7 +48,7 @@
       ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'].exists(part, word.contains(part))) ||
       (has(one.env) && one.env.exists(variable, variable.name.startsWith('ETCD_'))) ||
       (has(one.ports) && one.ports.exists(port, port.containerPort in [2379, 2380])))
-# In namespaces labelled protect: auto.
+# The same conditions for namespaces labelled etcd-guard.io/protect: auto.
 - op: add
   path: /webhooks/4/matchConditions/-
   value: *pods

@@ -1,14 +1,13 @@
-# Kubernetes 1.30 and newer: the API server asks about pods that look like etcd only. While no replica answers, all
-# others can be deleted. What counts: etcd in the value of a label, or in the name, image or command of a container; its
-# ports 2379 and 2380; ETCD_ variables. src/pods/signs.ts has the same for etcd-guard itself.
+# Kubernetes 1.30 and newer: the API server sends a pod deletion to etcd-guard only if the pod looks like etcd, so other
+# pods can be deleted while etcd-guard is down. A pod looks like etcd if it has "etcd" in a label value or in a
+# container's name, image or command, declares port 2379 or 2380, or sets an ETCD_ variable. etcd-guard uses the same
+# test (src/pods/signs.ts).
 #
-# With this component an etcd that has none of these is not protected until its pods are labelled
-# etcd-guard.io/runs: etcd. Its EtcdGuard says so.
+# An etcd cluster with none of these signs is not protected until you label its pods etcd-guard.io/runs: etcd. Its
+# EtcdGuard reports that.
 #
-# It includes the component exclusive-locks-conditions.
-#
-# It adds to what match-conditions, hibernation and exclusive-locks have: list it after them. Only
-# fail-for-etcd comes later.
+# This component includes exclusive-locks-conditions. List it after match-conditions, hibernation and exclusive-locks,
+# because it extends them. Only fail-for-etcd and audit-mode come later.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components:

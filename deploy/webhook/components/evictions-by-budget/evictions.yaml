@@ -1,7 +1,7 @@
 - op: test
   path: /webhooks/0/name
   value: pods.etcd-guard.io
-# A webhook of their own, since a failurePolicy is for all that a webhook is asked about.
+# Move evictions to a separate webhook, because a failurePolicy applies to all rules of a webhook.
 - op: test
   path: /webhooks/0/rules/1/resources/0
   value: pods/eviction

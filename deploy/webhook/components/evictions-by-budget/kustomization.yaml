@@ -1,6 +1,6 @@
-# While no replica answers, evictions are left to the PodDisruptionBudgets. Drains then go on in protected namespaces,
-# and an etcd without a PDB may lose its quorum: etcd-guard init prints one where it is missing. Deletions of members
-# are refused as ever. While a replica answers, it makes no difference.
+# While etcd-guard is down, only PodDisruptionBudgets limit evictions, so drains continue in protected namespaces. An
+# etcd cluster without a PDB can then lose its quorum; `etcd-guard init` prints a PDB if there is none. Plain deletions
+# of members are still denied. While etcd-guard is up, nothing changes.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -1,5 +1,5 @@
-# Of what no lock may stop (docs/locks.md), all that would hang while no replica answers. Each condition is false for
-# one of these; a test holds them against etcd-guard's own list.
+# Some requests are always allowed, whatever the locks say (docs/locks.md#always-allowed). Each condition excludes one
+# kind that would otherwise hang while etcd-guard is down. A test compares the conditions with etcd-guard's own list.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:

@@ -1,9 +1,10 @@
-# ExclusiveLock: who alone may change what carries certain labels. The descriptions are what `kubectl
-# explain exclusivelock.spec` shows. Fields, types and bounds come from src/addons/locks/cluster/schema.ts: npm run crd.
+# An ExclusiveLock allows only the listed actors to change objects with certain labels. `kubectl explain
+# exclusivelock.spec` shows the descriptions. `npm run crd` generates the fields, types and bounds from
+# src/addons/locks/cluster/schema.ts.
 #
-# Rules under x-kubernetes-validations are CEL, for Kubernetes 1.25 and newer. An older server drops
-# them, but kubectl refuses to send it what it does not know: use --validate=false there. What they
-# would have refused, etcd-guard then reports in the lock's condition Accepted.
+# The CEL rules (x-kubernetes-validations) require Kubernetes 1.25 or newer. On older versions, apply this file with
+# --validate=false, and the API server drops the rules. etcd-guard then reports an invalid lock in its condition
+# Accepted.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -40,7 +41,7 @@ spec:
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-        # After those that were there before it, so that they stand where they always have; empty when all is well.
+        # Add new columns at the end, because scripts may read the columns by position.
         - name: Reason
           type: string
           description: Why the lock is not fully in effect. Empty if there is no problem.

@@ -1,26 +1,25 @@
-# All that ExclusiveLocks need.
+# The permissions that ExclusiveLocks need.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: etcd-guard-locks
 rules:
-  # list: the locks of a namespace, at each change there; without it every such change is refused.
-  # get, watch: to keep their status.
+  # list: find the locks of a namespace, for each change in it. Without this permission, all those changes are denied.
+  # get, watch: keep the status of locks up to date.
   - apiGroups: [etcd-guard.io]
     resources: [exclusivelocks]
     verbs: [get, list, watch]
   - apiGroups: [etcd-guard.io]
     resources: [exclusivelocks/status]
     verbs: [update]
-  # list: how many objects a lock holds, for MATCHED in `kubectl get exclusivelocks`; names and labels
-  # are asked for and nothing else. Only Secrets are left out: RBAC has no permission for their labels
-  # alone, and whoever may list them may read them all. They are locked all the same, since a review
-  # brings its object along, and the lock's condition Counted says that they are not counted.
-  # Verdicts do not need it.
+  # list: count the objects that a lock selects, for MATCHED in `kubectl get exclusivelocks`. etcd-guard requests only
+  # their metadata, and no decision depends on the count.
+  # Secrets are omitted, because the permission to list them also reveals their data. They are still locked, because an
+  # admission request contains the object. The lock's condition Counted reports that they are not counted.
   - apiGroups: ['']
     resources: [configmaps, persistentvolumeclaims, services]
     verbs: [list]
-  # get: the labels of what is scaled; such a review brings only the number of replicas along.
+  # get: read the labels of a scaled object, because the admission request contains only the number of replicas.
   - apiGroups: [apps]
     resources: [deployments, statefulsets]
     verbs: [get, list]
@@ -43,8 +42,8 @@ kind: ClusterRole
 metadata:
   name: etcd-guard-locks-webhook
 rules:
-  # get: whether its caBundle is the one that etcd-guard's certificate needs, and what it has the API
-  # server ask, for the status of locks. list, watch, patch: to write the caBundle at once.
+  # get: check that the caBundle matches etcd-guard's certificate, and read the webhook's rules for the status of locks.
+  # list, watch, patch: correct the caBundle as soon as it changes.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations]
     resourceNames: [etcd-guard-locks]

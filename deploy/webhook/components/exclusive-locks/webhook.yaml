@@ -1,5 +1,5 @@
-# While no replica answers, nothing of what is named here can be changed in namespaces labelled
-# etcd-guard.io/lock: enabled, locked or not. To lift that, and all locks with it:
+# While etcd-guard is down, the resources listed here can't be changed in namespaces labelled etcd-guard.io/lock:
+# enabled, even if no lock selects them. The following command ends that, and disables all locks:
 # kubectl delete validatingwebhookconfiguration etcd-guard-locks
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -10,13 +10,13 @@ metadata:
 webhooks:
   - name: locks.etcd-guard.io
     clientConfig:
-      # caBundle is written by etcd-guard. With cert-manager, annotate this object as its overlay does.
+      # etcd-guard writes the caBundle. With cert-manager, annotate this object as overlays/webhook/cert-manager does.
       service:
         name: etcd-guard
         namespace: etcd-guard
         path: /lock
         port: 443
-    # Whatever else locks name in spec.resources has to be added here, with its subresources.
+    # If a lock names other resources in spec.resources, add them here, with their subresources.
     rules:
       - apiGroups: ['']
         apiVersions: [v1]
@@ -30,7 +30,8 @@ webhooks:
           - persistentvolumeclaims
           - services
         scope: Namespaced
-      # An eviction gets no other review: the delete that follows it skips webhooks.
+      # Evictions need their own rule, because the API server calls no webhook for the deletion that follows an
+      # eviction.
       - apiGroups: ['']
         apiVersions: [v1]
         operations: [CREATE]
@@ -41,19 +42,19 @@ webhooks:
         operations: [CREATE, UPDATE, DELETE]
         resources: [deployments, deployments/scale, statefulsets, statefulsets/scale]
         scope: Namespaced
-      # Not their status, which is etcd-guard's own: it must not wait for itself.
+      # Not their status: etcd-guard writes it, and must not wait for its own webhook.
       - apiGroups: [etcd-guard.io]
         apiVersions: [v1alpha1]
         operations: [CREATE, UPDATE, DELETE]
         resources: [etcdguards, exclusivelocks]
         scope: Namespaced
-    # No objectSelector: a label that is taken off would take the object out of it.
+    # No objectSelector: an object whose label is removed would no longer be checked.
     namespaceSelector:
       matchExpressions:
         - key: etcd-guard.io/lock
           operator: In
           values: [enabled]
-        # Never etcd-guard's own objects, whatever labels their namespace is given.
+        # Exclude etcd-guard's own objects, even if their namespace has the label.
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
@@ -61,11 +62,11 @@ webhooks:
     matchPolicy: Equivalent
     failurePolicy: Fail
     timeoutSeconds: 10
-    # A refusal is counted in the lock's status; a dry run writes nothing.
+    # A denial is counted in the lock's status. A dry run writes nothing.
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  # What kubelets and controllers report. Ignore: while no replica answers, nodes and controllers go on
-  # reporting, which keeps the cluster alive; people's writes to status then pass as well.
+  # Status updates fail open, so that kubelets and controllers can keep reporting while etcd-guard is down. During that
+  # time, users can write the status too.
   - name: status.locks.etcd-guard.io
     clientConfig:
       service:

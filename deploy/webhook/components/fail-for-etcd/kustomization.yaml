@@ -1,8 +1,8 @@
-# Kubernetes 1.30 and newer: an outage of etcd-guard holds up etcd's pods and PVCs in all protected namespaces, but not
-# the controllers that heal the cluster. docs/guard-down.md has what is refused meanwhile.
+# Kubernetes 1.30 and newer: while etcd-guard is down, the API server denies the deletion of etcd's pods and PVCs in all
+# protected namespaces, except for the controllers that repair the cluster. docs/guard-down.md lists what is denied.
 #
-# It needs the component match-conditions, and copies webhooks as the others have left them: list it after all of them,
-# also after etcd-only.
+# It requires the component match-conditions. It copies webhooks that other components change, so list it after them,
+# including etcd-only. Only audit-mode comes later.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

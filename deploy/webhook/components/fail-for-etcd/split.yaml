@@ -1,11 +1,11 @@
-# A failurePolicy is for all that a webhook is asked about, so the webhooks of pods and PVCs are each split in two. The
-# one that keeps its name fails closed; its copy is asked about the rest and fails open. The copy's condition is the
-# negation, word for word, so that each request is reviewed once.
+# A failurePolicy applies to a whole webhook, so this patch splits each webhook for pods and PVCs in two. The original
+# fails closed. Its copy, other-*, gets the remaining requests and fails open. The copy's condition is the exact
+# negation of the original's, so that each request is reviewed once.
 #
-# A copy is edited in the first place, where its index is known, and then moved to the end.
+# Each copy is inserted at index 0, edited there, and then moved to the end of the list, whose length is not known.
 #
-# With failurePolicy Fail an error in a condition refuses the request, even while etcd-guard is up: each optional field
-# needs has().
+# Check each optional field with has(). With failurePolicy Fail, an error in a condition denies the request, even while
+# etcd-guard is up.
 - op: test
   path: /webhooks/4/name
   value: pods.auto.etcd-guard.io
@@ -56,16 +56,17 @@
 - op: replace
   path: /webhooks/4/failurePolicy
   value: Fail
-# An eviction shows only the pod's name. A deletion waits if the pod has a running container and looks like etcd, as in
-# etcd-only, except:
-# - with break-glass or protect=disabled: this etcd may be what keeps etcd-guard from starting, as the network's own is;
-# - for the namespace controller and the pod garbage collector, which clean up what is gone already;
-# - for the node controller and the scheduler if the pod has a PVC. The first gives up after a refusal; the second picks
-#   the same victim again, even to make room for etcd-guard. Not without a PVC: one taint can evict etcd-guard and all
-#   members of an etcd on emptyDirs. Not by the condition DisruptionTarget: it stays on a pod that was refused, and
-#   would let anybody through;
-# - for the node controller if the pod is not Ready, since on a dead node it still shows a running container. Where
-#   controllers have no accounts of their own, it is system:kube-controller-manager.
+# An eviction fails closed if the pod's name contains "etcd", because the request shows nothing else about the pod. A
+# deletion fails closed if the pod has a running container and looks like etcd (see etcd-only), with these exceptions:
+# - The pod has break-glass or protect=disabled. etcd-guard may need this etcd cluster in order to start, for example if
+#   the network plugin uses it.
+# - The caller is the namespace controller or the pod garbage collector, which only clean up.
+# - The caller is the node controller or the scheduler, and the pod has a PVC. The node controller gives up after a
+#   denial. The scheduler picks the same victim again, even to make room for etcd-guard. The PVC is required because one
+#   taint can evict both etcd-guard and all members of a cluster on emptyDirs. The pod condition DisruptionTarget is not
+#   used, because it stays on a pod after a denial, and would let anybody delete that pod.
+# - The caller is the node controller, and the pod is not Ready. On a dead node, a pod still shows a running container.
+#   If controllers don't use separate service accounts, that caller is system:kube-controller-manager.
 - op: add
   path: /webhooks/4/matchConditions/-
   value:
@@ -126,7 +127,7 @@
 - op: replace
   path: /webhooks/6/failurePolicy
   value: Fail
-# Not request.name, which is empty when a collection is deleted.
+# Use oldObject, because request.name is empty when a collection is deleted.
 - op: add
   path: /webhooks/6/matchConditions
   value: &claims
@@ -137,7 +138,8 @@
         !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
         oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
         !(has(request.userInfo.username) && request.userInfo.username == 'system:serviceaccount:kube-system:namespace-controller')
-# In namespaces labelled protect: enabled, pods wait already. The node controller and the scheduler pass as above.
+# In namespaces labelled protect: enabled, pod deletions already fail closed. Add only the exception for the node
+# controller and the scheduler on pods with a PVC.
 - op: test
   path: /webhooks/0/name
   value: pods.etcd-guard.io
@@ -172,7 +174,7 @@
       !(request.operation == 'DELETE' && has(request.userInfo.username) && request.userInfo.username in
       ['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler'] &&
       has(oldObject.spec.volumes) && oldObject.spec.volumes.exists(one, has(one.persistentVolumeClaim)))
-# There the same PVCs wait as above, unless the pods fail open.
+# In those namespaces, etcd's PVCs are selected as above, and get the same failurePolicy as the pods.
 - op: test
   path: /webhooks/2/name
   value: claims.etcd-guard.io

@@ -1,5 +1,5 @@
-# A level of its own, not workload-high: a deletion keeps its place there while etcd-guard is asked, and
-# enough of them would leave none for what etcd-guard has to read before it can answer.
+# A separate priority level instead of workload-high. A deletion holds its seat in that level while it waits for
+# etcd-guard, so many deletions at once could leave no seat for the reads that etcd-guard needs in order to respond.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: PriorityLevelConfiguration
 metadata:
@@ -7,13 +7,13 @@ metadata:
 spec:
   type: Limited
   limited:
-    # Some 4 % of all places (23 of the 600 that are the default), which nobody else borrows.
+    # About 4 % of all seats (23 of the default 600). Other levels can't borrow them.
     nominalConcurrencyShares: 10
     lendablePercent: 0
     limitResponse:
       type: Queue
       queuing:
-        # One user, so there is nobody to be fair to.
+        # etcd-guard is the only user of this level, so one queue is enough.
         queues: 1
         handSize: 1
         queueLengthLimit: 500
@@ -23,7 +23,7 @@ kind: FlowSchema
 metadata:
   name: etcd-guard
 spec:
-  # Before "service-accounts" (9000), which would match too.
+  # Takes precedence over the FlowSchema "service-accounts" (9000), which also matches.
   matchingPrecedence: 1000
   priorityLevelConfiguration:
     name: etcd-guard

@@ -7,7 +7,7 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --tls-key=/etc/etcd-guard/tls/tls.key
-# Without the Secret new pods can't start: the rollout fails instead of waiting.
+# If the Secret is missing, new pods can't start. Report the rollout as failed after two minutes.
 - op: add
   path: /spec/progressDeadlineSeconds
   value: 120

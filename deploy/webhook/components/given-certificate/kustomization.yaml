@@ -1,5 +1,5 @@
-# Serves a certificate that something else makes and renews, from the Secret etcd-guard-serving (tls.crt, tls.key).
-# etcd-guard then has no permission to write Secrets or the webhook configuration: its caBundle is yours to set.
+# Serves a certificate that you issue and renew, from the Secret etcd-guard-serving (tls.crt, tls.key). etcd-guard then
+# has no permission to write Secrets or the webhook configuration, so you must set the caBundle yourself.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
@@ -7,7 +7,7 @@ patches:
     target:
       kind: Deployment
       name: etcd-guard
-  # Merged, so that the volumes of other components and overlays stay.
+  # A strategic merge patch keeps the volumes that other components and overlays add.
   - patch: |
       apiVersion: apps/v1
       kind: Deployment
@@ -27,7 +27,8 @@ patches:
               - name: tls
                 secret:
                   secretName: etcd-guard-serving
-  # What only a certificate of its own takes. One patch each: of several in one file some kustomize crash.
+  # Remove the permissions that etcd-guard needs only to issue its own certificate. Each object has a separate patch,
+  # because some versions of kustomize crash on several deletions in one patch.
   - patch: |
       $patch: delete
       apiVersion: rbac.authorization.k8s.io/v1

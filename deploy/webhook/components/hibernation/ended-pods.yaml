@@ -12,7 +12,7 @@
       request.operation != 'DELETE' ||
       request.userInfo.username != 'system:serviceaccount:kube-system:pod-garbage-collector' ||
       !has(oldObject.status.phase) || !(oldObject.status.phase in ['Failed', 'Succeeded'])
-# In namespaces labelled protect: auto.
+# The same condition for namespaces labelled etcd-guard.io/protect: auto.
 - op: add
   path: /webhooks/4/matchConditions/-
   value: *ended

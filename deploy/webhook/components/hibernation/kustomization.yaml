@@ -1,15 +1,15 @@
 # Kubernetes 1.30 and newer: lets the pod garbage collector delete terminated pods without calling etcd-guard, for
-# clusters that are shut down with all their nodes. Without it, the pods that etcd-guard checks stay for as long as no
-# replica responds.
+# clusters that are shut down with all their nodes. Without this component, terminated pods that etcd-guard checks
+# remain for as long as etcd-guard is down.
 #
-# The price: if a Node object is deleted by mistake, the collector marks its pods as Failed and deletes them, though
-# their machine runs on. etcd-guard is not asked about etcd members among them.
+# The risk: if a Node object is deleted by mistake, the collector marks that node's pods as Failed and deletes them,
+# although the machine still runs. etcd-guard does not check those deletions, even for etcd members.
 #
-# It includes the component match-conditions. If that is listed as well, list this one after it.
+# This component includes match-conditions. If you also list match-conditions, list this component after it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components:
-  # Its conditions are added to.
+  # Creates the lists of conditions that the patch appends to.
   - ../match-conditions
 patches:
   - path: ended-pods.yaml

@@ -1,17 +1,17 @@
 - op: add
   path: /spec/template/spec/hostNetwork
   value: true
-# For spec.members.addresses with names of the cluster.
+# Keep using the cluster's DNS, because spec.members.addresses may contain Service names.
 - op: add
   path: /spec/template/spec/dnsPolicy
   value: ClusterFirstWithHostNet
-# A third replica, as an upgrade starts one, might find no node with free ports.
+# Don't start an extra replica during an upgrade, because there may be no node with the ports free.
 - op: replace
   path: /spec/strategy/rollingUpdate
   value:
     maxUnavailable: 1
     maxSurge: 0
-# 10250 is the kubelet's, and 8080 taken on many nodes.
+# The kubelet uses port 10250, and port 8080 is in use on many nodes.
 - op: test
   path: /spec/template/spec/containers/0/args/1
   value: --listen=:10250
@@ -33,7 +33,7 @@
     - name: metrics
       containerPort: 10080
       protocol: TCP
-# Without a node with free ports new pods can't start: the rollout fails instead of waiting.
+# If no node has the ports free, new pods can't start. Report the rollout as failed after two minutes.
 - op: add
   path: /spec/progressDeadlineSeconds
   value: 120

@@ -1,9 +1,10 @@
 # Runs the replicas on the host network, for API servers that can reach nodes but not pods, as in some managed clusters
 # with a custom network plugin. The drawbacks:
 #
-# - No NetworkPolicy holds there. Firewalls have to let the control plane reach port 10443 of the nodes, and no other client.
-# - The namespace may no longer be restricted by Pod Security.
-# - Each replica needs a node of its own, on which 10443 and 10080 are free.
+# - NetworkPolicies don't apply. Your firewall must admit the control plane, and no other client, to port 10443 of the
+#   nodes.
+# - The namespace needs the Pod Security level "privileged".
+# - Each replica needs a separate node, on which ports 10443 and 10080 are free.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

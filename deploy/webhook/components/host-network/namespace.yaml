@@ -1,4 +1,4 @@
-# Neither "restricted" nor "baseline" allows a node's network. What the Deployment itself asks for stays.
+# Neither "restricted" nor "baseline" allows hostNetwork. The Deployment's own security context does not change.
 - op: replace
   path: /metadata/labels/pod-security.kubernetes.io~1enforce
   value: privileged

@@ -1,22 +1,22 @@
-# What injection needs beyond ../../20-rbac.yaml.
+# The permissions that injection needs in addition to ../../20-rbac.yaml.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: etcd-guard-injection
 rules:
-  # patch: the condition etcd-guard.io/InSync of pods with that readiness gate, by the replica that
-  # keeps the status. RBAC can't be narrowed to them. Without it they never become ready.
+  # patch: set the condition etcd-guard.io/InSync on pods with that readiness gate. Without this permission, those pods
+  # never become ready. RBAC can't restrict the permission to those pods.
   - apiGroups: ['']
     resources: [pods/status]
     verbs: [patch]
-  # get: whether a ConfigMap is there that a pod is about to have mounted, for a warning; what is in it is
-  # not looked at. A Role per namespace that names its ConfigMaps does as well. Without either the pod is
-  # made all the same, with a warning that this is not known.
+  # get: warn if a ConfigMap that is about to be mounted does not exist. etcd-guard ignores the ConfigMap's content. You
+  # can instead grant a Role in each namespace that names the ConfigMaps. Without either, the pod is still created, with
+  # a warning that the ConfigMap could not be checked.
   - apiGroups: ['']
     resources: [configmaps]
     verbs: [get]
-  # get: whether its caBundle is still the one that etcd-guard's certificate needs. list, watch,
-  # patch: to write it at once.
+  # get: check that the caBundle matches etcd-guard's certificate.
+  # list, watch, patch: correct the caBundle as soon as it changes.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [etcd-guard-injection]

@@ -1,4 +1,4 @@
-# While no replica answers, pods are made as they are: nothing is injected, and nobody waits.
+# This webhook fails open: while etcd-guard is down, pods are created without the injected settings.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
@@ -8,7 +8,7 @@ metadata:
 webhooks:
   - name: inject.etcd-guard.io
     clientConfig:
-      # caBundle is written by etcd-guard. With cert-manager, annotate this object as its overlay does.
+      # etcd-guard writes the caBundle. With cert-manager, annotate this object as overlays/webhook/cert-manager does.
       service:
         name: etcd-guard
         namespace: etcd-guard
@@ -25,16 +25,16 @@ webhooks:
         - key: etcd-guard.io/protect
           operator: In
           values: [enabled]
-        # Never etcd-guard's own pods, whatever labels their namespace is given.
+        # Exclude etcd-guard's own pods, even if their namespace has the label.
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
-    # The label is in the pod's template, where whoever writes it asks for this.
+    # A workload opts in with this label in its pod template.
     objectSelector:
       matchLabels:
         etcd-guard.io/inject: enabled
     matchPolicy: Equivalent
-    # Once more after other webhooks, which may have added containers.
+    # Run again after other webhooks, which may have added containers.
     reinvocationPolicy: IfNeeded
     failurePolicy: Ignore
     timeoutSeconds: 5

@@ -1,6 +1,6 @@
-# Kubernetes 1.30 and newer: terminating pods can finish while etcd-guard is down, since the API server itself allows
-# their last DELETE. etcd-guard would allow it in any case, and is asked once less for each pod. Of changes to
-# StatefulSets it is asked only about those that take pods.
+# Kubernetes 1.30 and newer: the API server skips the webhook for the final DELETE of a terminating pod, which
+# etcd-guard always allows. Pods can then finish terminating while etcd-guard is down, and each deletion needs one
+# review fewer. The API server also skips the webhook for StatefulSet changes that can't delete several pods at once.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

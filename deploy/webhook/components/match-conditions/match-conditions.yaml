@@ -15,7 +15,7 @@
   value: &pods
     - name: not-terminating-already
       expression: request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp)
-# A Scale leaves out a zero, and has neither ordinals nor a strategy.
+# A Scale object omits replicas if it is 0, and has neither ordinals nor updateStrategy.
 - op: add
   path: /webhooks/1/matchConditions
   value: &statefulsets
@@ -28,7 +28,7 @@
         (has(oldObject.spec.ordinals) ? oldObject.spec.ordinals.start : 0) ||
         (has(object.spec.updateStrategy) && has(object.spec.updateStrategy.type) &&
         object.spec.updateStrategy.type == 'Recreate')
-# In namespaces labelled protect: auto.
+# The same conditions for namespaces labelled etcd-guard.io/protect: auto.
 - op: add
   path: /webhooks/4/matchConditions
   value: *pods

@@ -10,7 +10,7 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --metrics-token-file=/etc/etcd-guard/metrics-token/token
-# Without the Secrets new pods can't start: the rollout fails instead of waiting.
+# If the Secrets are missing, new pods can't start. Report the rollout as failed after two minutes.
 - op: add
   path: /spec/progressDeadlineSeconds
   value: 120

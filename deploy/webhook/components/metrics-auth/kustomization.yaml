@@ -1,7 +1,7 @@
 # Serves the metrics port over TLS, and requires a bearer token. It needs two Secrets, which docs/security.md shows how
 # to create: etcd-guard-metrics-tls (tls.crt, tls.key, and ca.crt for Prometheus) and etcd-guard-metrics-token (token).
 #
-# In a kustomization, after the component monitoring, whose PodMonitor is then told of both:
+# List this component after monitoring, so that it can add the CA and the token to the PodMonitor:
 #
 #   components:
 #     - path/to/deploy/webhook/components/monitoring
@@ -13,7 +13,7 @@ patches:
     target:
       kind: Deployment
       name: etcd-guard
-  # Merged, so that the volumes of other components and overlays stay.
+  # A strategic merge patch keeps the volumes that other components and overlays add.
   - patch: |
       apiVersion: apps/v1
       kind: Deployment
@@ -46,7 +46,7 @@ patches:
               - name: metrics-token
                 secret:
                   secretName: etcd-guard-metrics-token
-  # Changes nothing where there is no PodMonitor.
+  # Without a PodMonitor, this patch changes nothing.
   - patch: |
       - op: test
         path: /spec/podMetricsEndpoints/0/port

@@ -1,9 +1,9 @@
-# Alerts of etcd-guard, for rule_files of a Prometheus without the operator; prometheus-rule.yaml is made of
-# this file by `npm run docs:metrics`. The scrape job is to be called etcd-guard, and honor_labels to be true:
-# docs/metrics.md has a configuration.
+# etcd-guard's alerts, for the rule_files of a Prometheus without the operator. The scrape job must be named etcd-guard,
+# and must set honor_labels: true. docs/metrics.md has an example. `npm run docs:metrics` generates prometheus-rule.yaml
+# from this file.
 #
-# Series of a cluster come from the one replica that keeps the status. When another takes over, they end on one
-# and begin on the other some seconds later: last_over_time bridges that, and max by leaves one of the two.
+# Only the replica that writes the status exports the series of an etcd cluster. When another replica takes over, those
+# series have a gap of a few seconds. last_over_time bridges the gap, and `max by` merges the series of both replicas.
 groups:
   - name: etcd-guard
     rules:
@@ -227,8 +227,9 @@ groups:
             In the last 15 minutes, a deletion was allowed because of the annotation etcd-guard.io/break-glass. etcd
             was not queried. Check that the cluster has a leader, and that its members are back.
           runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
-      # The API server makes a series at the first failure, with the value 1, which increase() does not see. So a series
-      # also counts if it is new on a server that was scraped before, or if its server has just started.
+      # The API server creates this series at the first failure, with the value 1, so increase() misses that failure. A
+      # series therefore also counts if it is new on a server that was scraped before, or if its server has just
+      # started.
       - alert: EtcdGuardReviewSkipped
         expr: |-
           sum by (name) (

@@ -1,7 +1,6 @@
-# A PodMonitor rather than a ServiceMonitor: a replica that is about to stop has left the Service
-# already, and its last refusals are to be counted too. The operator selects monitors by label in many
-# installations: add what yours asks for. Its Prometheus has to be labelled
-# app.kubernetes.io/name: prometheus, as the operator does, to pass the NetworkPolicy.
+# This is a PodMonitor because a ServiceMonitor would miss the last denials of a terminating replica, which has already
+# left the Service. If your Prometheus selects PodMonitors by label, add that label here. To pass the NetworkPolicy,
+# Prometheus needs the label app.kubernetes.io/name: prometheus, which the operator sets.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
@@ -10,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-guard
 spec:
-  # The job is called etcd-guard, as the alerts expect.
+  # Names the job etcd-guard, as the alerts expect.
   jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:
@@ -19,5 +18,5 @@ spec:
     - port: metrics
       path: /metrics
       interval: 15s
-      # Or else etcd-guard's label namespace would be renamed, since targets have one too.
+      # Otherwise Prometheus renames the metrics' label "namespace", because the target has a label with the same name.
       honorLabels: true

@@ -2,8 +2,8 @@
 # pod. These updates are a new image (kubectl set image pod/NAME), a new activeDeadlineSeconds, and a resize of a
 # container whose resizePolicy is RestartContainer, also through the limits of its pod.
 #
-# Its conditions keep all other updates of pods from etcd-guard. An older server drops them and asks about each update,
-# which then takes a little longer.
+# Match conditions keep all other pod updates from reaching etcd-guard. Older API servers ignore the conditions and send
+# every pod update, which makes those updates a little slower.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -36,7 +36,7 @@
     timeoutSeconds: 10
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-# In namespaces labelled protect: auto, nothing is refused while no replica answers.
+# In namespaces labelled etcd-guard.io/protect: auto, the webhook fails open.
 - op: add
   path: /webhooks/-
   value:

@@ -1,5 +1,5 @@
-# The API server evaluates this itself, before it calls any webhook; so what is refused here never
-# reaches etcd-guard, and whom etcd-guard would hand leadership over for is let through to it.
+# The API server evaluates this policy before it calls any webhook, so a request that the policy denies never reaches
+# etcd-guard. The policy therefore skips the callers for which etcd-guard transfers leadership.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -10,7 +10,7 @@ spec:
     namespaceSelector:
       matchLabels:
         etcd-guard.io/protect: enabled
-    # Of a DELETE the pod is looked at. Of an eviction only the Eviction is there, which has no labels.
+    # Evictions are not covered, because the selector would be matched against the Eviction, which has no labels.
     objectSelector:
       matchLabels:
         etcd-guard.io/role: leader
@@ -21,10 +21,10 @@ spec:
         resources: [pods]
         scope: Namespaced
   matchConditions:
-    # The kubelet's last DELETE must pass, or the pod hangs in Terminating.
+    # The kubelet's final DELETE must succeed, or the pod stays Terminating.
     - name: not-terminating
       expression: '!has(oldObject.metadata.deletionTimestamp)'
-    # A stale label must not keep what has ended, and a mirror pod is the kubelet's.
+    # A stale label must not block the deletion of a pod that has ended. Mirror pods are managed by the kubelet.
     - name: running
       expression: >-
         !(has(oldObject.status) && has(oldObject.status.phase) &&
@@ -33,8 +33,8 @@ spec:
       expression: >-
         !(has(oldObject.metadata.annotations) &&
         'kubernetes.io/config.mirror' in oldObject.metadata.annotations)
-    # For these the webhook moves leadership first; refused here, it would never be asked.
-    # Take this out where no EtcdGuard names Controllers in spec.policy.handOff.
+    # The webhook transfers leadership for these callers, so their requests must reach it. You can remove this condition
+    # if no EtcdGuard lists Controllers in spec.policy.handOff.
     - name: not-handed-over
       expression: >-
         !(request.userInfo.username in [
@@ -47,8 +47,9 @@ spec:
         'system:serviceaccount:kube-system:device-taint-eviction-controller',
         'system:kube-scheduler',
         'system:kube-controller-manager'])
-    # The same for operators and autoscalers. Take this out where no EtcdGuard names
-    # group:system:serviceaccounts in spec.policy.handOff, as those of auto-protect and init do.
+    # The same for operators and autoscalers. You can remove this condition if no EtcdGuard lists
+    # group:system:serviceaccounts in spec.policy.handOff. The EtcdGuards from auto-protect and `etcd-guard init` list
+    # it.
     - name: not-a-service-account
       expression: >-
         !request.userInfo.username.startsWith('system:serviceaccount:') || request.userInfo.username in [
@@ -68,10 +69,10 @@ spec:
         'etcd-guard.io/break-glass-until' in variables.annotations ?
         variables.annotations['etcd-guard.io/break-glass-until'] : ''
   validations:
-    # In a namespace that is being deleted nothing is kept: from 1.33 on its pods go before its EtcdGuard
-    # does. No match condition, since these are evaluated without the namespace, and an error refuses.
-    # CEL has no clock here: an end that can be read counts as one to come. The webhook knows better
-    # while it answers.
+    # Pods can be deleted in a Terminating namespace, because Kubernetes 1.33 and newer deletes them before the
+    # EtcdGuard. This can't be a match condition: those have no namespaceObject, and the error would deny the request.
+    # CEL has no clock, so any well-formed expiry time of break-glass is accepted. While etcd-guard is up, the webhook
+    # checks that time.
     - expression: >-
         has(namespaceObject.metadata.deletionTimestamp) ||
         variables.reason.matches('\\S') &&

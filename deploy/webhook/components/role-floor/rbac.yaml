@@ -1,10 +1,11 @@
-# What the labels need beyond ../../20-rbac.yaml. RBAC can't be narrowed to labels or to guarded pods.
+# The permission that role labels need in addition to ../../20-rbac.yaml. RBAC can't restrict it to labels or to
+# protected pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: etcd-guard-role-labels
 rules:
-  # patch: etcd-guard.io/role on the pods of members, by the replica that writes the status.
+  # patch: set the label etcd-guard.io/role on the members' pods.
   - apiGroups: ['']
     resources: [pods]
     verbs: [patch]

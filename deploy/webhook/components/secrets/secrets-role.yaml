@@ -1,18 +1,18 @@
-# For EtcdGuards that name Secrets or ConfigMaps (spec.members.tls, spec.members.auth): one Role and
-# RoleBinding in their namespace. Put in the namespace and the names.
+# Each namespace whose EtcdGuards name Secrets or ConfigMaps (spec.members.tls, spec.members.auth) needs this Role and
+# RoleBinding. Replace the namespace and the resourceNames with your own.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: etcd-guard-secrets
   namespace: default
 rules:
-  # get: read at each review, so that a rotated Secret is used at once. By name: neither list nor
-  # watch, which would show every Secret of the namespace.
+  # get: read the Secrets during each review, so that a rotated Secret takes effect at once. etcd-guard needs neither
+  # list nor watch, which would reveal every Secret in the namespace.
   - apiGroups: ['']
     resources: [secrets]
     resourceNames: [etcd-client-tls, etcd-auth]
     verbs: [get]
-  # Where the CA is in a ConfigMap.
+  # Needed only if the CA is in a ConfigMap.
   - apiGroups: ['']
     resources: [configmaps]
     resourceNames: [etcd-ca]
