@@ -10,7 +10,7 @@ const UPDATE = process.env['UPDATE_CASES'] === '1';
 const FOLDER = new URL('cases/', import.meta.url);
 const PAGE = new URL('../../docs/dev/decision.md', import.meta.url);
 const DOCS = readFileSync(PAGE, 'utf8');
-const RULE_ROWS = /(^\| rule \| row \|.*\n\|[-|]+\|\n)(?:\|.*\n)*/m;
+const RULE_ROWS = /(^\| row \| rules \|.*\n\|[-|]+\|\n)(?:\|.*\n)*/m;
 const FILES = readdirSync(FOLDER).filter((name) => name.endsWith('.txt'));
 
 interface TextCase {
@@ -108,16 +108,17 @@ describe('the cases together', () => {
     expect(new Set(named)).toEqual(new Set(clauses));
   });
 
-  test('are in the files that docs/dev/decision.md lists for each rule', () => {
-    const rows = RULES.map(({ id, row, description }) => {
+  test('are in the files that docs/dev/decision.md lists for each row', () => {
+    const rows = [...new Set(RULES.map(({ row }) => row))].map((row) => {
       const files = comments.filter((one) => new RegExp(`Row ${row}\\b`).test(one.comments));
       expect(files, `files with a comment that names row ${row}`).not.toEqual([]);
       const names = files.map(({ file }) => file.replace('.txt', '')).join(', ');
-      const isWholeRow = RULES.every((other) => other.id === id || other.row !== row);
-      return `| \`${id}\` | ${row} | ${isWholeRow ? 'as its row' : description} | ${names} |\n`;
+      const ids = RULES.filter((rule) => rule.row === row).map(({ id }) => `\`${id}\``);
+      return `| ${row} | ${ids.join(', ')} | ${names} |\n`;
     });
     const text = DOCS.replace(RULE_ROWS, (_, head: string) => head + rows.join(''));
     if (process.env['UPDATE_DOCS']) writeFileSync(PAGE, text);
+    expect(text).toContain(rows.join(''));
     expect(readFileSync(PAGE, 'utf8')).toBe(text);
   });
 });
