@@ -9,7 +9,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { CHECKSUM_BYTES, openSnapshot } from '../../src/restore/io/files.ts';
 import { runProcess } from '../../src/restore/io/process.ts';
 import { Shell } from '../../src/restore/io/shell.ts';
-import { createTrials } from '../../src/restore/io/trials.ts';
+import { createSandbox } from '../../src/restore/io/sandbox.ts';
 import { createVolume } from '../../src/restore/io/volume.ts';
 import { readWalTail } from '../../src/restore/io/wal-tail.ts';
 import { buildLayout, locateFiles, planSwap, getSourcePaths } from '../../src/restore/plan/folders.ts';
@@ -56,7 +56,7 @@ async function openShell(binaries: string, login = '') {
   });
   await shell.install();
   onTestFinished(() => shell.close());
-  return { shell, work, faults, received, trials: createTrials(shell, await findFreePort()) };
+  return { shell, work, faults, received, sandbox: createSandbox(shell, await findFreePort()) };
 }
 
 async function openMember({ name, dataDir, clientUrl, peerUrl }: EtcdMember, binaries: string, login = '') {
@@ -113,25 +113,25 @@ describe.each([
     await cluster.waitForLeader();
     await cluster.put('later', 'missed');
 
-    const { volume, layout, trials } = await openMember(member, binaries);
+    const { volume, layout, sandbox } = await openMember(member, binaries);
     expect(await volume.ask(1)).toEqual({ answer: null, loginProblem: null });
     const archive = await openSnapshot((await volume.saveArchive(layout)).path);
     expect(archive.format).toBe('archive');
-    expect(await trials.replay(archive)).toMatchObject({
+    expect(await sandbox.replay(archive)).toMatchObject({
       committed: 3,
       tail: { memberId: member.id },
     });
-    expect(await trials.examine()).toMatchObject({ revision: 4, keys: 3 });
-    const { bytes = 0 } = await trials.examine();
-    const saved = await openSnapshot((await trials.save()).path);
+    expect(await sandbox.examine()).toMatchObject({ revision: 4, keys: 3 });
+    const { bytes = 0 } = await sandbox.examine();
+    const saved = await openSnapshot((await sandbox.save()).path);
     expect(saved).toMatchObject({ format: 'snapshot', bytes: bytes + CHECKSUM_BYTES });
-    expect(await trials.examine()).toMatchObject({ revision: 4, keys: 3 });
+    expect(await sandbox.examine()).toMatchObject({ revision: 4, keys: 3 });
 
     const original = await hashDirectory(member.dataDir);
-    const replayed = await trials.replayInPlace(layout);
+    const replayed = await sandbox.replayInPlace(layout);
     const others = cluster.members.flatMap(({ id }) => (id === member.id ? [] : id));
     expect(new Set(replayed?.peers.map(({ id }) => id))).toEqual(new Set(others));
-    expect(await trials.examine()).toMatchObject({ revision: 4, keys: 3 });
+    expect(await sandbox.examine()).toMatchObject({ revision: 4, keys: 3 });
     expect(await hashDirectory(member.dataDir)).toBe(original);
   });
 
@@ -139,11 +139,11 @@ describe.each([
     const binaries = await findBinaries();
     const { cluster, member } = await start({ binaries });
     for (const key of ['a', 'a', 'with "quotes" and\na line', 'ü\\', 'z']) await cluster.put(key, 'value');
-    const { volume, layout, trials } = await openMember(member, binaries);
+    const { volume, layout, sandbox } = await openMember(member, binaries);
     const file = await volume.saveSnapshot('no-copy');
-    await trials.load(file);
-    const proof = await trials.prove(1_000);
-    expect(proof).toMatchObject({ keys: 4, revision: proof.bump === 0 ? 6 : 1_000 });
+    await sandbox.load(file);
+    const expected = await sandbox.testRestore(1_000);
+    expect(expected).toMatchObject({ keys: 4, revision: expected.bump === 0 ? 6 : 1_000 });
 
     await cluster.killMember(member.name);
     const record = { phase: 'swap', id: '1', source: '' } as const;
@@ -153,7 +153,7 @@ describe.each([
     await volume.unpack(
       uploaded,
       locateFiles(layout, () => '.restored'),
-      { token: 'new', members, bump: proof.bump },
+      { token: 'new', members, bump: expected.bump },
     );
     await volume.move(planSwap(await volume.list(), record, '1'));
     const clusterId = (await volume.readWal(layout.wal))?.clusterId;
@@ -162,14 +162,14 @@ describe.each([
     await cluster.put('z', 'other');
 
     const read = async (revision: number, pageSize: number) =>
-      (await volume.readFingerprint({ ...proof, revision, pageSize })).data;
-    expect(await volume.readFingerprint(proof)).toEqual({ clusterId, data: { keys: 4, hash: proof.hash } });
-    const paged = await read(proof.revision, 1);
-    expect(await read(proof.revision, 100)).toEqual(paged);
-    expect(await read(proof.revision + 3, 1)).not.toEqual(paged);
-    expect(await read(proof.revision + 4, 1)).toBe('future');
-    await cluster.etcdctl('compact', String(proof.revision + 1));
-    expect(await read(proof.revision, proof.pageSize)).toBe('compacted');
+      (await volume.readFingerprint({ ...expected, revision, pageSize })).data;
+    expect(await volume.readFingerprint(expected)).toEqual({ clusterId, data: { keys: 4, hash: expected.hash } });
+    const paged = await read(expected.revision, 1);
+    expect(await read(expected.revision, 100)).toEqual(paged);
+    expect(await read(expected.revision + 3, 1)).not.toEqual(paged);
+    expect(await read(expected.revision + 4, 1)).toBe('future');
+    await cluster.etcdctl('compact', String(expected.revision + 1));
+    expect(await read(expected.revision, expected.pageSize)).toBe('compacted');
   });
 
   test('only the end of a long WAL is transferred', async () => {
@@ -217,26 +217,26 @@ describe.each([
     await cluster.put('key', 'value');
     for (const command of ['user add root --no-password', 'user grant-role root root', 'auth enable'])
       await cluster.etcdctl(...command.split(' '));
-    const { volume, layout, trials } = await openMember(member, binaries);
+    const { volume, layout, sandbox } = await openMember(member, binaries);
     expect(await volume.ask(20)).toMatchObject({ loginProblem: { kind: 'certificate-only' } });
     expect(await volume.hasQuorum()).toBe(true);
     await cluster.stopMember(member.name);
-    await trials.replayInPlace(layout);
-    expect(await trials.prove(1_000)).toMatchObject({ keys: null, hash: null });
+    await sandbox.replayInPlace(layout);
+    expect(await sandbox.testRestore(1_000)).toMatchObject({ keys: null, hash: null });
   });
 
   test('a member and its snapshot show whom a CORRUPT alarm names', async () => {
     const binaries = await findBinaries();
     const { cluster, member } = await start({ binaries });
     await raiseAlarm(cluster, 'CORRUPT', member.id);
-    const { volume, trials } = await openMember(member, binaries);
+    const { volume, sandbox } = await openMember(member, binaries);
     expect(await until('it answers', async () => (await volume.ask(5)).answer ?? undefined)).toMatchObject({
       memberId: member.id,
       corruptIds: [member.id],
       hasLeader: true,
     });
-    await trials.load(await volume.saveSnapshot('no-copy'));
-    expect(await trials.examine()).toMatchObject({ corruptIds: [member.id] });
+    await sandbox.load(await volume.saveSnapshot('no-copy'));
+    expect(await sandbox.examine()).toMatchObject({ corruptIds: [member.id] });
   });
 });
 
@@ -251,27 +251,27 @@ test('a login is no write, and a trial without it says that it is needed', async
   expect(after?.lastWrite).toEqual(before?.lastWrite);
   const ask = async (login: string) => (await (await openMember(member, binaries, login)).volume.ask(20)).loginProblem;
   expect([await ask(''), await ask('root:wrong')]).toMatchObject([{ kind: 'missing' }, { kind: 'rejected' }]);
-  const { trials } = await openShell(binaries);
-  await trials.load(file);
-  await expect(trials.prove(1)).rejects.toMatchObject({ code: 'login' });
+  const { sandbox } = await openShell(binaries);
+  await sandbox.load(file);
+  await expect(sandbox.testRestore(1)).rejects.toMatchObject({ code: 'login' });
 });
 
 test('damage is blamed on the data, and a failure of a tool is not', async () => {
   const { cluster, member } = await start({});
   await cluster.put('key', 'value');
   await cluster.stopMember(member.name);
-  const { volume, layout, trials, work } = await openMember(member, await findInstalled());
+  const { volume, layout, sandbox, work } = await openMember(member, await findInstalled());
   const segment = (await readdir(layout.wal)).find((name) => name.endsWith('.wal')) ?? '';
   await overwrite(join(layout.wal, segment), 40, Buffer.from('damage'));
-  expect(await trials.replay(await volume.saveArchive(layout))).toBeNull();
-  expect(await trials.examine()).toMatchObject({ keys: 1 });
+  expect(await sandbox.replay(await volume.saveArchive(layout))).toBeNull();
+  expect(await sandbox.examine()).toMatchObject({ keys: 1 });
 
   await overwrite(join(work, 'db'), 0, Buffer.alloc(16_384, 1));
-  await expect(trials.examine()).rejects.toMatchObject({ code: 'damaged' });
+  await expect(sandbox.examine()).rejects.toMatchObject({ code: 'damaged' });
   await writeFile(join(work, 'bin/etcd'), '#!/bin/sh\nexit 1', { mode: 0o755 });
-  await expect(trials.examine()).rejects.toThrow('even without data');
+  await expect(sandbox.examine()).rejects.toThrow('even without data');
   await writeFile(join(work, 'bin/etcdutl'), '#!/bin/sh\nkill -9 $$', { mode: 0o755 });
-  await expect(trials.examine()).rejects.toMatchObject({
+  await expect(sandbox.examine()).rejects.toMatchObject({
     code: 'no-memory',
     message: 'kv-0: a step was killed, most likely for memory',
   });
@@ -285,7 +285,7 @@ async function openStoppedMember() {
 }
 
 test('the files of a member that restarts during their transfer cross the connection once', async () => {
-  const { volume, layout, trials, work, faults, received } = await openStoppedMember();
+  const { volume, layout, sandbox, work, faults, received } = await openStoppedMember();
   const restart = `date +%N | dd of=${layout.snap}/db bs=1 seek=2048 conv=notrunc 2>/dev/null`;
   // The output fills the pipe, so the step is still sending when the database changes.
   const restartWhileSending = `case "$*" in *' tar '*|*' archive '*) "$@" | { dd bs=1 count=1 2>/dev/null; ${restart}; cat; } ;; *) exec "$@" ;; esac`;
@@ -297,21 +297,21 @@ test('the files of a member that restarts during their transfer cross the connec
   expect(await hashDirectory(layout.snap)).not.toBe(before);
   expect(received.bytes).toBeLessThan(1.5 * archive.bytes);
   expect(await readdir(work)).not.toContain('outgoing');
-  expect(await trials.replay(archive)).not.toBeNull();
-  expect(await trials.examine()).toMatchObject({ keys: 1 });
+  expect(await sandbox.replay(archive)).not.toBeNull();
+  expect(await sandbox.examine()).toMatchObject({ keys: 1 });
 });
 
 test.each(['No space left on device', 'Disk quota exceeded', 'Quota exceeded'])(
   'a volume that says "%s" is full, and its files are saved without a copy on it',
   async (message) => {
-    const { volume, layout, trials, work } = await openStoppedMember();
+    const { volume, layout, sandbox, work } = await openStoppedMember();
     const fail = `echo 'write error: ${message}' >&2; exit 1`;
     // Some builds of busybox prefer their own programs to those in the PATH, but not to a function.
     const steps = await readFile(join(work, 'steps'), 'utf8');
     await writeFile(join(work, 'steps'), `cp() (${fail})\n${steps}`);
-    await expect(trials.replayInPlace(layout)).rejects.toMatchObject({ code: 'no-room' });
-    expect(await trials.replay(await volume.saveArchive(layout))).not.toBeNull();
-    expect(await trials.examine()).toMatchObject({ keys: 1 });
+    await expect(sandbox.replayInPlace(layout)).rejects.toMatchObject({ code: 'no-room' });
+    expect(await sandbox.replay(await volume.saveArchive(layout))).not.toBeNull();
+    expect(await sandbox.examine()).toMatchObject({ keys: 1 });
   },
 );
 

@@ -8,7 +8,7 @@ const LIST = { kind: 'list' } as const;
 const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
 
 test.each<[string, Setting, string]>([
-  ['too little room', { roomForCopies: 1.5 }, 'kv-2 has 290 MiB free, and needs at least 305 MiB'],
+  ['too little room', { spaceForCopies: 1.5 }, 'kv-2 has 290 MiB free, and needs at least 305 MiB'],
   ['too small a quota', { quotaBytes: DATABASE_BYTES / 2 }, '--quota-backend-bytes'],
   ['a member outside the StatefulSet', { outsider: 'responds' }, 'http://other-0'],
   ['such a member, while its own are down', { outsider: 'responds', crashing: ['kv-0', 'kv-1', 'kv-2'] }, 'other-0'],
@@ -22,7 +22,7 @@ test.each<[string, Setting, string]>([
 });
 
 test.each<[string, Setting]>([
-  ['just the room that the page asks for, under writes', { roomForCopies: 2, lacksInPod: 'no-room' }],
+  ['just the room that the page asks for, under writes', { spaceForCopies: 2, lacksInPod: 'no-room' }],
   ['a file that exceeds the quota only by what bbolt has preallocated', { quotaBytes: DATABASE_BYTES - 4096 }],
   ['a dead member that a scale-down has left', { outsider: 'is dead' }],
   ["another cluster's member at the address of a dead one", { outsider: 'is of another cluster' }],
@@ -31,7 +31,7 @@ test.each<[string, Setting]>([
 });
 
 test('the first upload makes room for the second, if writes begin after it', async () => {
-  const setting = { roomForCopies: 2, isIdle: true };
+  const setting = { spaceForCopies: 2, isIdle: true };
   const after = ({ name }: Call) => void (name === 'upload kv-2' && (setting.isIdle = false));
   const { exitCode, calls } = await runCommand(new World(setting), FROM_MEMBER, { after });
   expect([exitCode, calls.filter((call) => call === 'upload kv-2').length]).toEqual([0, 2]);
@@ -96,7 +96,7 @@ test.each([
 });
 
 test('a source under writes is rejected before the stop if no pod has room to replay it', async () => {
-  const world = new World({ roomForCopies: 2, lacksInPod: 'no-room', hasNoScratchPod: true });
+  const world = new World({ spaceForCopies: 2, lacksInPod: 'no-room', hasNoScratchPod: true });
   const { exitCode, said } = await runCommand(world, FROM_MEMBER);
   expect([exitCode, world.stops]).toEqual([1, 0]);
   expect(said).toContain('kv-0 has 340 MiB free, and needs at least 437 MiB');

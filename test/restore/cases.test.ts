@@ -2,14 +2,14 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { checkQuota, checkRoom } from '../../src/restore/plan/capacity.ts';
+import { checkQuota, checkSourceFits } from '../../src/restore/plan/capacity.ts';
 import { checkPrograms } from '../../src/restore/plan/containers.ts';
 import { buildLayout, type Folders } from '../../src/restore/plan/folders.ts';
 import { findEtcd } from '../../src/restore/plan/members.ts';
 import { listOutsideUrls } from '../../src/restore/plan/membership.ts';
 import {
   checkUndo,
-  compareWithProof,
+  compareWithExpected,
   findNextStep,
   findRestoreToUndo,
   lacksOriginal,
@@ -30,9 +30,16 @@ import { buildMember, buildStatefulSet, TARGET } from './objects.ts';
 
 const CASES = new URL('cases/', import.meta.url);
 const MIB = 2 ** 20;
-const PROOF = { bump: 1, revision: 2, keys: 200, pageSize: 0, hash: 'h' };
+const EXPECTED_STATE = { bump: 1, revision: 2, keys: 200, pageSize: 0, hash: 'h' };
 const TAKEN = { sha256: 'x', revision: 2, commit: 10, lastEntry: null };
-const RECORD: RestoreRecord = { phase: 'swap', id: '1', source: 'kv-0', oldClusterId: 'a', taken: TAKEN, proof: PROOF };
+const RECORD: RestoreRecord = {
+  phase: 'swap',
+  id: '1',
+  source: 'kv-0',
+  oldClusterId: 'a',
+  taken: TAKEN,
+  proof: EXPECTED_STATE,
+};
 const VARIABLES = {
   HOSTNAME: 'kv-0',
   ETCD_DATA_DIR: '/data/etcd',
@@ -102,7 +109,7 @@ const COMMANDS: Readonly<Record<string, (input: Input) => unknown>> = {
     checkUndo({ id, lost, members: volumes.length, isFinished, force });
     return `undoes ${id}`;
   },
-  compare: (input) => compareWithProof(input, PROOF, 'new'),
+  compare: (input) => compareWithExpected(input, EXPECTED_STATE, 'new'),
   members: ({ spec, metadata, task = { kind: 'restore', source: 'kv-0' } }) =>
     findEtcd(buildStatefulSet({ replicas: 2, ...spec }, metadata), task, null).pods.join(' '),
   recovery(input) {
@@ -120,7 +127,7 @@ const COMMANDS: Readonly<Record<string, (input: Input) => unknown>> = {
   outside: ({ peers, memberId }) =>
     listOutsideUrls(peers, [{ pod: 'kv-0', peerUrls: 'http://kv-0.kv.ns:2380', memberId }]).join(' ') || 'none',
   room: ({ source, free: [data, wal = data, work = data] }) =>
-    checkRoom([{ pod: 'kv-0', room: { data: data * MIB, wal: wal * MIB, work: work * MIB } }], source * MIB),
+    checkSourceFits([{ pod: 'kv-0', freeSpace: { data: data * MIB, wal: wal * MIB, work: work * MIB } }], source * MIB),
   quota: async (input) => checkQuota([{ pod: 'kv-0', quota: (await read(input)).quota }], input.source * MIB),
   programs: ({ image, member = image }) => checkPrograms({ image: 'etcd:x', ...image }, member),
   restart: async (input) => checkRestart([{ pod: 'kv-0', settings: await read(input) }], input.quorum ?? true),

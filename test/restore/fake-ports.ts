@@ -11,7 +11,7 @@ import {
   type Ports,
   type Reply,
   type SourceFile,
-  type Trials,
+  type Sandbox,
   type Volume,
 } from '../../src/restore/run/ports.ts';
 import { run } from '../../src/restore/run/run.ts';
@@ -139,7 +139,7 @@ class FakeRun {
       openScratchPod: () =>
         this.#call('openScratchPod', () => {
           if (world.setting.hasNoScratchPod) throw new Error('forbidden');
-          return this.#createTrials(null).trials;
+          return this.#createSandbox(null).sandbox;
         }),
       keep: (file, path) =>
         this.#call('keep', () => {
@@ -209,7 +209,7 @@ class FakeRun {
     const world = this.#world;
     const { layout } = world;
     const step = <T>(name: string, effect: (pod: FakePod) => T) => this.#inPod(name, member, effect);
-    const needRoom = (): void => {
+    const needSpace = (): void => {
       if (world.isFull) throw new StepError('no-room', 'no space is left');
     };
     const serve = (pod: FakePod): Data => {
@@ -222,12 +222,12 @@ class FakeRun {
       world.countTransfer();
       return toFile(data);
     };
-    const { trials, hold } = this.#createTrials(member);
+    const { sandbox, hold } = this.#createSandbox(member);
     return {
       pod: member.name,
       member,
       version,
-      trials,
+      sandbox,
       settings: { ...SETTINGS, layout, peerUrls: `http://${member.name}`, quota, removesMemberOnStop },
       ask: () => step('ask', (pod) => ask(world, pod)),
       hasQuorum: () => step('hasQuorum', (pod) => world.getQuorum().includes(pod)),
@@ -251,9 +251,9 @@ class FakeRun {
       hasWal: (folder) => step('hasWal', ({ disk }) => disk.has(folder)),
       measureDatabase: () => step('measureDatabase', ({ disk }) => (disk.get(layout.snap) ? DATABASE_BYTES : 0)),
       measureCopy: () => step('measureCopy', () => (world.setting.lacksInPod === 'no-room' ? 3 : 1) * DATABASE_BYTES),
-      measureRoom: () =>
-        step('measureRoom', () => {
-          const free = 140 * 2 ** 20 + (world.setting.roomForCopies ?? 10) * DATABASE_BYTES;
+      measureFreeSpace: () =>
+        step('measureFreeSpace', () => {
+          const free = 140 * 2 ** 20 + (world.setting.spaceForCopies ?? 10) * DATABASE_BYTES;
           return { data: free, wal: free, work: free };
         }),
       measure: (files) => step('measure', ({ disk }) => (disk.get(files.snap) ? 1 : 0)),
@@ -265,11 +265,11 @@ class FakeRun {
         }),
       upload: (file, path) =>
         step('upload', ({ disk }) => {
-          needRoom();
+          needSpace();
           // There has to be room for the file, and for unpacking it.
           const sources = [...disk].filter(([name, data]) => data !== null && name.includes('.source-'));
-          if (sources.length + 2 > (world.setting.roomForCopies ?? 10)) throw new StepError('no-room', 'no room');
-          if (!trials.holds(file)) world.countTransfer();
+          if (sources.length + 2 > (world.setting.spaceForCopies ?? 10)) throw new StepError('no-room', 'no room');
+          if (!sandbox.holds(file)) world.countTransfer();
           hold(null);
           disk.set(path, readSnapshot(file));
         }),
@@ -277,14 +277,14 @@ class FakeRun {
       unpack: (snapshot, into, { token, bump }) =>
         step('unpack', (pod) => {
           this.#checkDown(pod, 'unpacked');
-          needRoom();
+          needSpace();
           const source = need(pod.disk.get(snapshot));
           world.write(pod, { ...source, cluster: token, bump: source.bump + bump }, into);
         }),
       extract: (archive, into) => step('extract', (pod) => world.write(pod, need(contents.get(archive)), into)),
       copy: (from, to) =>
         step('copy', (pod) => {
-          needRoom();
+          needSpace();
           removeFolder(pod, to);
           copyFolder(pod, from, to);
         }),
@@ -314,7 +314,7 @@ class FakeRun {
   }
 
   /** `hold` puts a file into the work folder, or takes it out. */
-  #createTrials(host: Member | null): { trials: Trials; hold: (file: LocalFile | null) => void } {
+  #createSandbox(host: Member | null): { sandbox: Sandbox; hold: (file: LocalFile | null) => void } {
     const world = this.#world;
     const { lacksInPod, hasBadWals, loginProblem } = world.setting;
     let data: Data | null = null;
@@ -336,7 +336,7 @@ class FakeRun {
         ? null
         : { tail: toTail(data), committed: getRevision(data), peers: listPeers(world) };
     };
-    const trials: Trials = {
+    const sandbox: Sandbox = {
       holds: ({ sha256 }) => held === sha256,
       load: (file) =>
         step('load', () => {
@@ -351,8 +351,8 @@ class FakeRun {
       replayInPlace: ({ snap, wal }) =>
         step('replayInPlace', (pod) => replay(need(pod?.disk.get(snap)), pod?.disk.get(wal) === pod?.disk.get(snap))),
       examine: () => step('examine', () => ({ revision: getRevision(need(data)) })),
-      prove: (revision) =>
-        step('prove', () => {
+      testRestore: (revision) =>
+        step('testRestore', () => {
           const found = loginProblem === 'certificate-only' ? { keys: null, hash: null } : summarize(need(data).writes);
           return { bump: revision - getRevision(need(data)), revision, pageSize: 0, ...found };
         }),
@@ -364,7 +364,7 @@ class FakeRun {
           return file;
         }),
     };
-    return { trials, hold };
+    return { sandbox, hold };
   }
 }
 

@@ -45,7 +45,7 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   'no scratch pod': { hasNoScratchPod: true },
   'a silent survivor and no scratch pod': { crashing: ['kv-1', 'kv-2'], silent: ['kv-0'], hasNoScratchPod: true },
   'a survivor with a write that it has not applied': { crashing: ['kv-1', 'kv-2'], unapplied: ['kv-0'] },
-  "no room for a trial in the members' pods": { lacksInPod: 'no-room', roomForCopies: 2 },
+  "no room for a trial in the members' pods": { lacksInPod: 'no-room', spaceForCopies: 2 },
 };
 
 type Result = Awaited<ReturnType<typeof runCommand>>;

@@ -32,7 +32,7 @@ export interface Setting {
   /** A trial in a member's own pod runs out of this. */
   readonly lacksInPod?: 'no-room' | 'no-memory';
   /** The free space of each volume, in copies of the database, in addition to the room for a WAL. */
-  readonly roomForCopies?: number;
+  readonly spaceForCopies?: number;
   readonly quotaBytes?: number;
   readonly loginProblem?: LoginProblem['kind'];
   /** A further member, which is not in the StatefulSet. */

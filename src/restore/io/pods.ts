@@ -21,11 +21,11 @@ import type { Task } from '../plan/next-step.ts';
 import { refuse } from '../plan/refusals.ts';
 import { readSettings } from '../plan/settings.ts';
 import { isLost } from '../plan/unreachable.ts';
-import { StepError, type Trials, type Volume } from '../run/ports.ts';
+import { StepError, type Sandbox, type Volume } from '../run/ports.ts';
 import { findField } from './fields.ts';
 import { hasStatusReason, type Kubectl } from './kubectl.ts';
+import { createSandbox } from './sandbox.ts';
 import { Shell, type ShellOptions } from './shell.ts';
-import { createTrials } from './trials.ts';
 import { createVolume } from './volume.ts';
 
 const POLL_MS = 1_000;
@@ -116,7 +116,7 @@ export class Pods {
     return { tools, version: programs.version };
   }
 
-  async openScratchPod(member: Member, bytes: number): Promise<Trials> {
+  async openScratchPod(member: Member, bytes: number): Promise<Sandbox> {
     const { run, images } = this.#options;
     let failure: unknown;
     for (const resources of listScratchResources(member, bytes)) {
@@ -130,7 +130,7 @@ export class Pods {
           if (problem !== undefined) throw new ExpectedError(problem);
           return getState(pod, 'trial').running !== undefined;
         });
-        return createTrials(await this.#openShell(id, 'trial', SCRATCH_WORK));
+        return createSandbox(await this.#openShell(id, 'trial', SCRATCH_WORK));
       } catch (error) {
         this.#kubectl.signal.throwIfAborted();
         failure ??= error;

@@ -14,7 +14,7 @@ import { ProcessError, type ProcessOptions } from './process.ts';
 const ATTEMPTS = 3;
 const PROGRESS_MS = 10_000;
 const END_OF_OUTPUT = Buffer.from('\nend\n');
-const EXIT = { kubectl: 1, failed: 10, damaged: 11, noRoom: 12, changed: 13, killed: 137 };
+const EXIT = { kubectl: 1, failed: 10, damaged: 11, noSpace: 12, changed: 13, killed: 137 };
 
 const INSTALL =
   '"$0.bin" mkdir -p -m 700 "$0" "$0/bin" && "$0.bin" --install -s "$0/bin" && "$0.bin" tee "$0/steps" | "$0.bin" sha256sum';
@@ -180,7 +180,7 @@ export class Shell {
     await checkAlive(exitCode === EXIT.killed);
     if (exitCode === EXIT.kubectl) return new StepError('connection', `${pod}: ${message}`);
     if (exitCode === EXIT.damaged) return new StepError('damaged', message);
-    if (exitCode === EXIT.noRoom) return new StepError('no-room', `${pod}: ${message}`);
+    if (exitCode === EXIT.noSpace) return new StepError('no-room', `${pod}: ${message}`);
     if (exitCode === EXIT.changed) return new StepError('changed', `${pod}: ${message}`);
     if (exitCode === EXIT.killed)
       return new StepError('no-memory', `${pod}: a step was killed, most likely for memory`);

@@ -1,7 +1,7 @@
 import { getErrorMessage } from '../../text/error.ts';
 import { listLeftovers, type MemberFiles } from '../plan/folders.ts';
 import type { Fingerprint } from '../plan/next-step.ts';
-import type { Proof } from '../plan/record.ts';
+import type { ExpectedState } from '../plan/record.ts';
 import { failedWith, type Answer, type LocalFile, type Reply, type Volume } from '../run/ports.ts';
 import {
   findField,
@@ -13,8 +13,8 @@ import {
   parseFingerprint,
   parseMemberList,
 } from './fields.ts';
+import { createSandbox, formatBump } from './sandbox.ts';
 import type { Shell } from './shell.ts';
-import { createTrials, formatBump } from './trials.ts';
 import { listSegments, readWalTail } from './wal-tail.ts';
 
 /** etcd pads its last segment to 64 MB. Leaving that out takes a copy, which has to be small on a volume that lacks room. */
@@ -32,7 +32,7 @@ export function createVolume(
   return {
     ...facts,
     pod,
-    trials: createTrials(shell),
+    sandbox: createSandbox(shell),
     ask: (seconds) => ask(shell, seconds),
     hasQuorum: () => hasQuorum(shell),
     listPeers: async () => parseMemberList(await shell.run('members', settings.peerUrls.replace(/,.*/, ''))),
@@ -46,7 +46,7 @@ export function createVolume(
       (await readLines('measure', snap, wal)).reduce((sum, kib) => sum + Math.max(1, Number(kib)) * 1024, 0),
     measureDatabase: async () => Number(await shell.run('size', `${settings.layout.snap}/db`)),
     measureCopy: async ({ snap, wal }) => Number(await shell.run('size_of_copy', snap, wal)) * 1024,
-    async measureRoom(folders) {
+    async measureFreeSpace(folders) {
       const lines = await readLines('room', folders.parts[0], folders.wal, ...listLeftovers(folders));
       const [data = 0, wal = 0, work = 0] = lines.map((kib) => Number(kib) * 1024);
       return { data, wal, work };
@@ -73,7 +73,7 @@ export function createVolume(
       if (paths.length > 0) await shell.run('remove', ...paths);
     },
     testWrite: async (id) => void (await shell.run('write', `etcd-guard-restore-${id}`)),
-    readFingerprint: (proof) => readFingerprint(shell, proof),
+    readFingerprint: (expected) => readFingerprint(shell, expected),
     async readCompaction() {
       const output = await shell.run('try', 'ctl', 'endpoint', 'hashkv', '-w', 'json');
       return Number(/"compact_revision":(\d+)/.exec(output)?.[1] ?? 0);
@@ -142,7 +142,7 @@ function parseAnswer(output: string): Answer | null {
   };
 }
 
-async function readFingerprint(shell: Shell, { revision, pageSize }: Proof): Promise<Fingerprint> {
+async function readFingerprint(shell: Shell, { revision, pageSize }: ExpectedState): Promise<Fingerprint> {
   const clusterId = getId(
     await shell.run('try', 'ctl', 'endpoint', 'status', '--command-timeout=5s', '-w', 'fields'),
     'ClusterID',

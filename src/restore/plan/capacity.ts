@@ -2,7 +2,7 @@
 import { refuse } from './refusals.ts';
 
 /** The free bytes for a member's data, for its WAL, and in the work folder. Usually these are on one volume. */
-export interface Room {
+export interface FreeSpace {
   readonly data: number;
   readonly wal: number;
   readonly work: number;
@@ -19,21 +19,21 @@ export interface Quota {
 const WAL_BYTES = 140_000 * 1024;
 
 /** Each volume holds the source twice: as a snapshot, and unpacked. */
-export function checkRoom(
-  volumes: readonly { readonly pod: string; readonly room: Room }[],
+export function checkSourceFits(
+  volumes: readonly { readonly pod: string; readonly freeSpace: FreeSpace }[],
   sourceBytes: number,
 ): void {
-  const needs: Room = { data: 2 * sourceBytes + WAL_BYTES, wal: WAL_BYTES, work: sourceBytes + WAL_BYTES };
-  const short = volumes.flatMap(({ pod, room }) => {
-    const place = (['data', 'work', 'wal'] as const).find((name) => room[name] < needs[name]);
-    return place === undefined ? [] : [{ pod, freeBytes: room[place], neededBytes: needs[place] }];
+  const needs: FreeSpace = { data: 2 * sourceBytes + WAL_BYTES, wal: WAL_BYTES, work: sourceBytes + WAL_BYTES };
+  const short = volumes.flatMap(({ pod, freeSpace }) => {
+    const place = (['data', 'work', 'wal'] as const).find((name) => freeSpace[name] < needs[name]);
+    return place === undefined ? [] : [{ pod, freeBytes: freeSpace[place], neededBytes: needs[place] }];
   });
   if (short.length > 0) refuse({ kind: 'no-room', volumes: short });
 }
 
 /** Returns null if a copy of a member's files fits its own volume, and otherwise the free space that it would need. */
-export function findReplayShortage(room: Room, copyBytes: number): number | null {
-  return room.work < copyBytes + WAL_BYTES ? copyBytes + WAL_BYTES : null;
+export function findReplayShortage(freeSpace: FreeSpace, copyBytes: number): number | null {
+  return freeSpace.work < copyBytes + WAL_BYTES ? copyBytes + WAL_BYTES : null;
 }
 
 /** bbolt grows its file by up to this much more than it uses. */

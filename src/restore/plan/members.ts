@@ -99,7 +99,7 @@ export function isReady(member: Member): boolean {
 }
 
 /** True if the member's etcd is down, while its pod runs. */
-export function canHostTrials(member: Member): boolean {
+export function canHostSandbox(member: Member): boolean {
   return getState(member) === 'Running' && !isRunning(member);
 }
 

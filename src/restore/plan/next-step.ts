@@ -1,6 +1,6 @@
 /* Decides how a run goes on, from the record and from what is on the volumes. */
 import { findLatestId, isPlaced, listLeftovers, type Folders } from './folders.ts';
-import type { Proof, RestoreRecord } from './record.ts';
+import type { ExpectedState, RestoreRecord } from './record.ts';
 import { refuse } from './refusals.ts';
 
 /** What the user asks for. The source of a restore is written as in a RestoreRecord. */
@@ -88,17 +88,17 @@ export function checkUndo(undo: {
 /** What a member holds at the revision of a proof. */
 export interface Fingerprint {
   readonly clusterId: string;
-  readonly data: Pick<Proof, 'keys' | 'hash'> | 'compacted' | 'future';
+  readonly data: Pick<ExpectedState, 'keys' | 'hash'> | 'compacted' | 'future';
 }
 
 export type Verdict = 'proved' | 'other-cluster' | 'other-data' | 'compacted';
 
-export function compareWithProof(
+export function compareWithExpected(
   { clusterId, data }: Fingerprint,
-  proof: Proof,
+  expected: ExpectedState,
   newClusterId: string | undefined,
 ): Verdict {
   if (clusterId !== newClusterId) return 'other-cluster';
   if (data === 'compacted') return data;
-  return data !== 'future' && data.keys === proof.keys && data.hash === proof.hash ? 'proved' : 'other-data';
+  return data !== 'future' && data.keys === expected.keys && data.hash === expected.hash ? 'proved' : 'other-data';
 }

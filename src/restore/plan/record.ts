@@ -26,7 +26,7 @@ const takenSchema = z.object({
 /** The snapshot that all members get. */
 export type Taken = z.infer<typeof takenSchema>;
 
-const proofSchema = z.object({
+const expectedStateSchema = z.object({
   /** What is added to the revision. 0 if this etcd can't do that. */
   bump: z.number(),
   revision: z.number(),
@@ -37,7 +37,7 @@ const proofSchema = z.object({
   hash: z.string().nullable(),
 });
 /** What a trial restore of the source held, and what each member has to hold. */
-export type Proof = z.infer<typeof proofSchema>;
+export type ExpectedState = z.infer<typeof expectedStateSchema>;
 
 const progressSchema = z.object({
   id: word,
@@ -54,7 +54,7 @@ const progressSchema = z.object({
   /** How far a source had come before the stop, if it is copied only afterwards. */
   seen: takenSchema.pick({ revision: true, commit: true }).optional(),
   taken: takenSchema.optional(),
-  proof: proofSchema.optional(),
+  proof: expectedStateSchema.optional(),
   newClusterId: z.string().optional(),
   /** True once the originals are aside on all volumes. */
   isSwapped: z.boolean().optional(),

@@ -1,18 +1,18 @@
 /* Checks what can be known about a restore while etcd still runs. */
-import { checkQuota, checkRoom, estimateUsedBytes, findReplayShortage } from '../plan/capacity.ts';
+import { checkQuota, checkSourceFits, estimateUsedBytes, findReplayShortage } from '../plan/capacity.ts';
 import { listOutsideUrls, type Peer } from '../plan/membership.ts';
 import { refuse } from '../plan/refusals.ts';
 import type { Contents } from '../plan/source.ts';
+import { getScratchPod } from './choose-sandbox.ts';
 import type { Volume } from './ports.ts';
 import type { Session } from './session.ts';
-import { getScratchPod } from './trial-places.ts';
 
 export async function checkFreeSpace(session: Session, sourceBytes: number): Promise<void> {
-  const rooms = await session.withFolders(async (volume, folders) => ({
+  const volumes = await session.withFolders(async (volume, folders) => ({
     pod: volume.pod,
-    room: await volume.measureRoom(folders),
+    freeSpace: await volume.measureFreeSpace(folders),
   }));
-  checkRoom(rooms, sourceBytes);
+  checkSourceFits(volumes, sourceBytes);
 }
 
 /** Returns a warning if the source may exceed etcd's quota. */
@@ -24,15 +24,15 @@ export function checkSourceSize({ volumes }: Session, { bytes }: Contents, fileB
 /** Returns null if the member's files can be replayed on its own volume. */
 export async function findDetour(volume: Volume) {
   const folders = await volume.list();
-  const room = await volume.measureRoom(folders);
+  const freeSpace = await volume.measureFreeSpace(folders);
   // Files that can't be read are not replayed at all.
   const copyBytes = await volume.measureCopy(folders).catch(() => 0);
-  const neededBytes = findReplayShortage(room, copyBytes);
-  return neededBytes === null ? null : { pod: volume.pod, freeBytes: room.work, neededBytes, copyBytes };
+  const neededBytes = findReplayShortage(freeSpace, copyBytes);
+  return neededBytes === null ? null : { pod: volume.pod, freeBytes: freeSpace.work, neededBytes, copyBytes };
 }
 
 /** For a member that will be read after the stop. */
-export async function checkReplayRoom(session: Session, volume: Volume): Promise<void> {
+export async function checkReplayFits(session: Session, volume: Volume): Promise<void> {
   const detour = await findDetour(volume);
   if (detour !== null && (await getScratchPod(session)) === null) refuse({ kind: 'no-room', volumes: [detour] });
 }

@@ -37,7 +37,7 @@ async function showTransfer(session: Session, { record, file, sourceBytes }: Pla
   const { beforeStopBytes, afterStopBytes } = estimateTransfer({
     sourceBytes: sourceBytes || (request.snapshot?.bytes ?? 0),
     members: volumes.length,
-    earlyUploads: file === null ? 0 : volumes.filter(({ trials }) => !trials.holds(file)).length,
+    earlyUploads: file === null ? 0 : volumes.filter(({ sandbox }) => !sandbox.holds(file)).length,
     readsAfterStop: file === null || record.followsLeader === true,
     detourBytes: (member && (await findDetour(member)))?.copyBytes ?? 0,
     originalBytes: await measureExposedOriginals(session),

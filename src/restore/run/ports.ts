@@ -1,11 +1,11 @@
 /* All that a run can do to the world. ../io implements it with kubectl, and the tests with fakes. */
 import { ExpectedError } from '../../text/error.ts';
-import type { Room } from '../plan/capacity.ts';
+import type { FreeSpace } from '../plan/capacity.ts';
 import type { Folders, MemberFiles, Move } from '../plan/folders.ts';
 import type { Claim, Etcd, Member, Pod, StatefulSet } from '../plan/members.ts';
 import type { Peer } from '../plan/membership.ts';
 import type { Fingerprint } from '../plan/next-step.ts';
-import type { Annotations, Proof } from '../plan/record.ts';
+import type { Annotations, ExpectedState } from '../plan/record.ts';
 import type { Settings } from '../plan/settings.ts';
 import type { Contents } from '../plan/source.ts';
 import type { Node, PersistentVolume } from '../plan/unreachable.ts';
@@ -88,7 +88,7 @@ export interface Volume {
   /** The minor version of etcd, such as `3.5`. */
   readonly version: string | undefined;
   /** Runs trials in the member's pod. Its etcd must be down. */
-  readonly trials: Trials;
+  readonly sandbox: Sandbox;
   ask(timeoutSeconds: number): Promise<Reply>;
   /** Works without a login. */
   hasQuorum(): Promise<boolean>;
@@ -101,7 +101,7 @@ export interface Volume {
   measureDatabase(): Promise<number>;
   /** Returns the size of the files without the unused end of the WAL, as a replay copies them. */
   measureCopy(files: MemberFiles): Promise<number>;
-  measureRoom(folders: Folders): Promise<Room>;
+  measureFreeSpace(folders: Folders): Promise<FreeSpace>;
   hasWal(folder: string): Promise<boolean>;
   /** Returns the size of the files, which is 0 if there are none. */
   measure(files: MemberFiles): Promise<number>;
@@ -124,7 +124,7 @@ export interface Volume {
   awaitStop(): Promise<void>;
   /** Disarms the alarms that came with the source, and writes and deletes a key. */
   testWrite(id: string): Promise<void>;
-  readFingerprint(proof: Proof): Promise<Fingerprint>;
+  readFingerprint(expected: ExpectedState): Promise<Fingerprint>;
   /** Returns the revision up to which the member is compacted. */
   readCompaction(): Promise<number>;
 }
@@ -137,7 +137,7 @@ export interface Replayed {
 }
 
 /** A place where etcd can run on a copy. It holds one database at a time. */
-export interface Trials {
+export interface Sandbox {
   holds(snapshot: LocalFile): boolean;
   load(snapshot: LocalFile): Promise<void>;
   /** Loads a member's files, and applies their WAL. Returns null if the WAL can't be replayed. */
@@ -146,7 +146,7 @@ export interface Trials {
   replayInPlace(files: MemberFiles): Promise<Replayed | null>;
   examine(): Promise<Omit<Contents, 'name'>>;
   /** Restores the database with its revision raised to at least this one, if etcd can do that. */
-  prove(revision: number): Promise<Proof>;
+  testRestore(revision: number): Promise<ExpectedState>;
   save(): Promise<LocalFile>;
 }
 
@@ -154,7 +154,7 @@ export interface Ports {
   readonly kubernetes: Kubernetes;
   openVolume(etcd: Etcd, member: Member): Promise<Volume>;
   /** Starts a scratch pod like the member's, for data of this size. */
-  openScratchPod(member: Member, bytes: number): Promise<Trials>;
+  openScratchPod(member: Member, bytes: number): Promise<Sandbox>;
   checkCanKeep(path: string): Promise<void>;
   /** Gives a downloaded file its lasting name. A file that has this name is renamed, not overwritten. */
   keep(file: LocalFile, path: string): Promise<LocalFile & { readonly renamedTo?: string }>;

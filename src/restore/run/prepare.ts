@@ -8,7 +8,7 @@ import { confirmRestore } from './confirm.ts';
 import { failedWith, type LocalFile, type Volume } from './ports.ts';
 import { copyMember, explainChange, hasUnappliedWrites, keepCopy } from './save.ts';
 import type { Copy, Session } from './session.ts';
-import { checkHasData, checkSource, getNewRevision, proveSource, toTaken } from './source.ts';
+import { checkHasData, checkSource, getNewRevision, testRestoreSource, toTaken } from './source.ts';
 import { surveyVolumes, type Survey } from './survey.ts';
 
 export interface Prepared {
@@ -29,7 +29,7 @@ export async function prepare(session: Session, source: string): Promise<Prepare
   const copy = await copySource(session, member, contents);
   const file = copy?.file ?? session.givenSnapshot;
   const revision = getNewRevision([contents, ...survey.volumes]);
-  const proof = file && (await proveSource(session, file, revision));
+  const expected = file && (await testRestoreSource(session, file, revision));
   const latest = { ...contents, ...copy?.contents };
   const record: RestoreRecord = {
     phase: 'swap',
@@ -40,10 +40,10 @@ export async function prepare(session: Session, source: string): Promise<Prepare
     oldMembers,
     followsLeader: mayFollowLeader(contents, copy, survey),
     corruptPods: survey.volumes.filter((volume) => isCorrupt(volume, survey.volumes)).map(({ name }) => name),
-    needsComparison: proof === null || survey.volumes.some(({ problem }) => problem?.kind === 'untried'),
+    needsComparison: expected === null || survey.volumes.some(({ problem }) => problem?.kind === 'untried'),
     seen: await readProgress(member, contents, copy),
     taken: toTaken(copy, file),
-    proof: proof ?? undefined,
+    proof: expected ?? undefined,
   };
   // The size is more exact now, and the members may have taken room meanwhile.
   const sourceBytes = getSourceBytes(file, latest, fileBytes);

@@ -9,7 +9,7 @@ import { failedWith, type LocalFile } from './ports.ts';
 import { copyFiles, readFiles } from './replay.ts';
 import { keepCopy } from './save.ts';
 import type { Copy, Session } from './session.ts';
-import { checkSource, getNewRevision, proveSource, toTaken } from './source.ts';
+import { checkSource, getNewRevision, testRestoreSource, toTaken } from './source.ts';
 import { formatVolumes } from './survey.ts';
 import { fetchSource } from './swap.ts';
 
@@ -19,13 +19,13 @@ export async function readAgain(
   begun: RestoreRecord,
   known: readonly Contents[],
 ): Promise<RestoreRecord> {
-  const { record, revision } = await catchUpOnTrials(session, begun, known);
+  const { record, revision } = await runPostponedChecks(session, begun, known);
   const pod = getSourcePod(record.source);
   const taken = record.taken ?? toTaken(null, await findUnrecordedSource(session, begun));
   const settled = pod === null ? { ...record, taken } : await takeLateWrites(session, { ...record, taken });
   if (settled.taken === record.taken && record.proof !== undefined) return settled;
-  const proof = await proveSource(session, await fetchSource(session, settled), revision);
-  return { ...settled, proof: proof ?? failWithoutPlace() };
+  const expected = await testRestoreSource(session, await fetchSource(session, settled), revision);
+  return { ...settled, proof: expected ?? failWithoutSandbox() };
 }
 
 /** Version 0.3.1 did not record the snapshot that it took, but saved it. */
@@ -39,12 +39,12 @@ export async function findUnrecordedSource(
   );
 }
 
-function failWithoutPlace(): never {
+function failWithoutSandbox(): never {
   throw new ExpectedError('no pod can run a test restore: the temporary pod did not start, and all members run again');
 }
 
 /** Reads what could not be read beside running members. Returns the revision that etcd is to get. */
-async function catchUpOnTrials(session: Session, record: RestoreRecord, known: readonly Contents[]) {
+async function runPostponedChecks(session: Session, record: RestoreRecord, known: readonly Contents[]) {
   if (record.proof !== undefined && !record.needsComparison) return { record, revision: record.proof.revision };
   const read = known.filter(({ problem }) => problem?.kind !== 'untried');
   const volumes = await readRemaining(session, record, read);
@@ -61,7 +61,7 @@ async function catchUpOnTrials(session: Session, record: RestoreRecord, known: r
 
 async function compareSource(session: Session, record: RestoreRecord, volumes: readonly Contents[]): Promise<Contents> {
   const source = await checkSource(session, record.source, { volumes, claimsWithoutPod: [] });
-  return source.problem?.kind === 'untried' ? failWithoutPlace() : source;
+  return source.problem?.kind === 'untried' ? failWithoutSandbox() : source;
 }
 
 /** Returns the contents of all volumes. */
@@ -70,7 +70,7 @@ async function readRemaining(session: Session, { id }: RestoreRecord, known: rea
   const unread = session.volumes.filter(({ pod }) => !known.some(({ name }) => name === pod));
   for (const volume of session.sortSourceLast(unread, ({ pod }) => pod)) {
     const contents = await readFiles(session, volume, locateOriginal(await volume.list(), id));
-    all.push(contents.problem?.kind === 'untried' ? failWithoutPlace() : contents);
+    all.push(contents.problem?.kind === 'untried' ? failWithoutSandbox() : contents);
   }
   const volumes = session.volumes.flatMap(({ pod }) => all.filter(({ name }) => name === pod));
   if (unread.length > 0) session.ports.say(formatVolumes(volumes));
@@ -113,7 +113,7 @@ async function take(session: Session, record: RestoreRecord, copy: Copy): Promis
 export async function copyOriginal(session: Session, pod: string, id: string): Promise<Copy | null> {
   const volume = session.getVolume(pod);
   try {
-    return (await copyFiles(session, volume, locateOriginal(await volume.list(), id))) ?? failWithoutPlace();
+    return (await copyFiles(session, volume, locateOriginal(await volume.list(), id))) ?? failWithoutSandbox();
   } catch (error) {
     if (failedWith(error, 'damaged')) return null;
     throw error;

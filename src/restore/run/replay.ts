@@ -3,9 +3,9 @@ import { getErrorMessage } from '../../text/error.ts';
 import type { MemberFiles } from '../plan/folders.ts';
 import { refuse } from '../plan/refusals.ts';
 import { hasData, type Contents } from '../plan/source.ts';
-import { failedWith, type LocalFile, type Ports, type Replayed, type Trials, type Volume } from './ports.ts';
+import { withSandbox } from './choose-sandbox.ts';
+import { failedWith, type LocalFile, type Ports, type Replayed, type Sandbox, type Volume } from './ports.ts';
 import type { Copy, Replay, Session } from './session.ts';
-import { useTrials } from './trial-places.ts';
 
 /** A member that restarts, as after a failed liveness probe, changes its database once. */
 const COPY_ATTEMPTS = 3;
@@ -40,30 +40,30 @@ export async function copyFiles(session: Session, volume: Volume, files: MemberF
   const replay = isAtHand ? lastReplay : await replayFiles(session, volume, files);
   session.lastReplay = null;
   if (replay === null) return null;
-  const { contents, commit, lastEntry, trials } = replay;
-  return { contents, commit, lastEntry, file: await trials.save() };
+  const { contents, commit, lastEntry, sandbox } = replay;
+  return { contents, commit, lastEntry, file: await sandbox.save() };
 }
 
 async function replayFiles(session: Session, volume: Volume, files: MemberFiles): Promise<Replay | null> {
   const { ports } = session;
   session.lastReplay = null;
-  session.lastReplay = await useTrials(session, [(other) => other === volume], async (trials) => {
-    const isInPlace = trials === volume.trials;
+  session.lastReplay = await withSandbox(session, [(other) => other === volume], async (sandbox) => {
+    const isInPlace = sandbox === volume.sandbox;
     ports.say(`Reading a copy of the files of ${volume.pod}${isInPlace ? ' in its pod' : ''}`);
     session.hasReplayed = true;
     const replayed = isInPlace
-      ? await retryIfChanged(ports, () => trials.replayInPlace(files))
-      : await replayElsewhere(ports, await archiveFiles(ports, volume, files), trials);
-    const contents = { ...(await trials.examine()), name: volume.pod };
+      ? await retryIfChanged(ports, () => sandbox.replayInPlace(files))
+      : await replayElsewhere(ports, await archiveFiles(ports, volume, files), sandbox);
+    const contents = { ...(await sandbox.examine()), name: volume.pod };
     const found = replayed ? describe(contents, replayed) : await describeWithoutWal(contents, volume, files);
-    return { ...found, files, trials };
+    return { ...found, files, sandbox };
   });
   return session.lastReplay;
 }
 
-async function replayElsewhere(ports: Ports, archive: LocalFile, trials: Trials): Promise<Replayed | null> {
+async function replayElsewhere(ports: Ports, archive: LocalFile, sandbox: Sandbox): Promise<Replayed | null> {
   try {
-    return await trials.replay(archive);
+    return await sandbox.replay(archive);
   } finally {
     await ports.discard(archive);
   }

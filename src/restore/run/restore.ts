@@ -5,16 +5,16 @@ import { RefusalError } from '../plan/refusals.ts';
 import { checkRestart } from '../plan/settings.ts';
 import { formatKeys, type Contents } from '../plan/source.ts';
 import { askMember } from './ask.ts';
-import { checkReplayRoom } from './checks.ts';
+import { checkReplayFits } from './checks.ts';
 import { confirmResume } from './confirm.ts';
 import { openAllVolumes } from './list.ts';
 import { prepare } from './prepare.ts';
-import { prove, type Unverified } from './prove.ts';
 import { readAgain } from './read-again.ts';
 import type { Session } from './session.ts';
 import { checkScripts, checkStop, startMembers, stopMembers } from './stop-start.ts';
 import { markVolume, saveOriginal, swap, unmark, uploadSource } from './swap.ts';
 import { goBack } from './undo.ts';
+import { verifyRestore, type Unverified } from './verify.ts';
 
 const MAY_LACK_WRITES = 'it may lack the writes that came after the source was read: too few WALs could be used';
 const UNVERIFIED: Readonly<Record<Unverified, string>> = {
@@ -32,20 +32,20 @@ export async function restore(session: Session, source: string): Promise<'done' 
   const record: RestoreRecord = { ...swapped, phase: 'check', isSwapped: true };
   await lock.save(record);
   await startMembers(session);
-  const proof = await prove(session, record);
+  const result = await verifyRestore(session, record);
   await lock.save(null);
-  if (typeof proof === 'string') {
-    ports.say(`The restore has ended unverified: ${UNVERIFIED[proof]}.`);
-    if (proof !== 'incomplete' && record.mayLackWrites) ports.say(`In addition, ${MAY_LACK_WRITES}.`);
+  if (typeof result === 'string') {
+    ports.say(`The restore has ended unverified: ${UNVERIFIED[result]}.`);
+    if (result !== 'incomplete' && record.mayLackWrites) ports.say(`In addition, ${MAY_LACK_WRITES}.`);
   } else {
     ports.say(
-      `Restored: etcd accepts writes, and each member has the source's ${formatKeys(proof.keys ?? 0)} with the hash ${proof.hash}.`,
+      `Restored: etcd accepts writes, and each member has the source's ${formatKeys(result.keys ?? 0)} with the hash ${result.hash}.`,
     );
   }
-  const bump = typeof proof === 'string' ? record.proof?.bump : proof.bump;
+  const bump = typeof result === 'string' ? record.proof?.bump : result.bump;
   if (bump === 0) ports.say("This version of etcd can't bump the revision: restart its clients now.");
   ports.say(`Each volume keeps its old data in a directory *.before-${record.id}.`);
-  return typeof proof === 'string' ? 'unverified' : 'done';
+  return typeof result === 'string' ? 'unverified' : 'done';
 }
 
 async function begin(session: Session, source: string): Promise<RestoreRecord> {
@@ -56,7 +56,7 @@ async function begin(session: Session, source: string): Promise<RestoreRecord> {
   if (await isSourceCurrent(session, record)) {
     await uploadSource(session, record, await session.listFolders());
   } else {
-    if (getSourcePod(source) !== null) await checkReplayRoom(session, session.getVolume(source));
+    if (getSourcePod(source) !== null) await checkReplayFits(session, session.getVolume(source));
     await session.lock.check();
     await session.withFolders((volume, folders) => markVolume(volume, folders, record.id));
   }

@@ -8,7 +8,7 @@ import { refuse } from '../plan/refusals.ts';
 import type { Contents } from '../plan/source.ts';
 import { mayStartSoon, type Unreachable } from '../plan/unreachable.ts';
 import type { Lock } from './lock.ts';
-import { failedWith, type LocalFile, type Ports, type SourceFile, type Trials, type Volume } from './ports.ts';
+import { failedWith, type LocalFile, type Ports, type Sandbox, type SourceFile, type Volume } from './ports.ts';
 import { readReach, type Reach } from './reach.ts';
 
 /** What the user has asked for. */
@@ -30,7 +30,7 @@ export interface Copy extends Pick<Taken, 'commit' | 'lastEntry'> {
 /** A member's data, and the place that holds it as a database. */
 export interface Replay extends Omit<Copy, 'file'> {
   readonly files: MemberFiles;
-  readonly trials: Trials;
+  readonly sandbox: Sandbox;
 }
 
 /** Time for a new pod to get its PVC and start. */
@@ -48,7 +48,7 @@ export class Session {
   lastReplay: Replay | null = null;
   hasReplayed = false;
   /** Undefined until it is needed, and null if it does not start. */
-  scratchPod: Promise<Trials | null> | undefined;
+  scratchPod: Promise<Sandbox | null> | undefined;
   /** The file of --snapshot. For an archive it is null until a trial has turned that into a snapshot. */
   givenSnapshot: LocalFile | null;
   /** The snapshots that this run has made on the user's machine, by checksum. */

@@ -1,12 +1,12 @@
 /* Checks the source, and restores it on trial. That happens before the stop if it can, and otherwise after it. */
 import { ExpectedError } from '../../text/error.ts';
-import type { Proof, Taken } from '../plan/record.ts';
+import type { ExpectedState, Taken } from '../plan/record.ts';
 import { refuse } from '../plan/refusals.ts';
 import { formatDoubts, formatProblem, getCommitted, hasData, listDoubts, type Contents } from '../plan/source.ts';
-import { failedWith, type LocalFile, type SourceFile, type Trials } from './ports.ts';
+import { withSandbox } from './choose-sandbox.ts';
+import { failedWith, type LocalFile, type Sandbox, type SourceFile } from './ports.ts';
 import type { Copy, Session } from './session.ts';
 import type { Survey } from './survey.ts';
-import { useTrials } from './trial-places.ts';
 
 /** Puts the new revision above each that a client may have seen, so that watches start anew. */
 const REVISION_MARGIN = 1_000_000_000;
@@ -49,33 +49,33 @@ export function checkHasData(contents: Contents): void {
 async function examineSnapshot(session: Session): Promise<Contents> {
   const { snapshot } = session.request;
   const contents =
-    snapshot && (await useTrials(session, [() => true], (trials) => examineFile(session, snapshot, trials)));
+    snapshot && (await withSandbox(session, [() => true], (sandbox) => examineFile(session, snapshot, sandbox)));
   return contents ?? { name: getSourceName(session), problem: { kind: 'untried' } };
 }
 
-async function examineFile(session: Session, snapshot: SourceFile, trials: Trials): Promise<Contents> {
+async function examineFile(session: Session, snapshot: SourceFile, sandbox: Sandbox): Promise<Contents> {
   const name = snapshot.path;
   session.ports.say(`Reading ${name}`);
   session.lastReplay = null;
   const blame = (error: unknown) => blameSource(name, error);
   if (snapshot.format !== 'archive') {
-    await trials.load(snapshot);
-    return { ...(await trials.examine().catch(blame)), name };
+    await sandbox.load(snapshot);
+    return { ...(await sandbox.examine().catch(blame)), name };
   }
-  const replayed = await trials.replay(snapshot).catch(blame);
-  const contents = { ...(await trials.examine().catch(blame)), name };
-  session.givenSnapshot ??= await trials.save();
+  const replayed = await sandbox.replay(snapshot).catch(blame);
+  const contents = { ...(await sandbox.examine().catch(blame)), name };
+  session.givenSnapshot ??= await sandbox.save();
   return replayed === null ? { ...contents, problem: { kind: 'bad-wal' } } : contents;
 }
 
 /** Returns null if there is no place for a trial. */
-export function proveSource(session: Session, file: LocalFile, revision: number): Promise<Proof | null> {
+export function testRestoreSource(session: Session, file: LocalFile, revision: number): Promise<ExpectedState | null> {
   session.lastReplay = null;
   // Each volume needs the file anyway.
-  return useTrials(session, [({ trials }) => trials.holds(file), () => true], async (trials) => {
+  return withSandbox(session, [({ sandbox }) => sandbox.holds(file), () => true], async (sandbox) => {
     session.ports.say('Testing the source with a restore on a copy');
-    await trials.load(file);
-    return trials.prove(revision).catch((error: unknown) => blameSource(getSourceName(session), error));
+    await sandbox.load(file);
+    return sandbox.testRestore(revision).catch((error: unknown) => blameSource(getSourceName(session), error));
   });
 }
 

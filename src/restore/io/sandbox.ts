@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { getErrorMessage } from '../../text/error.ts';
 import { buildCommitFrame } from '../plan/wal.ts';
-import { failedWith, StepError, type Replayed, type Trials } from '../run/ports.ts';
+import { failedWith, StepError, type Replayed, type Sandbox } from '../run/ports.ts';
 import { getNumber, hasRootWithoutPassword, parseContents, parseFingerprint, parseLoggedPeers } from './fields.ts';
 import type { Shell } from './shell.ts';
 import { readWalTail } from './wal-tail.ts';
@@ -13,7 +13,7 @@ export function formatBump(bump: number): readonly string[] {
 }
 
 /** The port is for the copy's metrics. Two runs may share a pod, so each takes another. */
-export function createTrials(shell: Shell, port = randomInt(23_800, 29_000)): Trials {
+export function createSandbox(shell: Shell, port = randomInt(23_800, 29_000)): Sandbox {
   const runOnData = (...step: readonly (string | number)[]): Promise<string> =>
     shell.run(...step).catch(async (error: unknown) => {
       if (!failedWith(error, 'damaged')) throw error;
@@ -59,18 +59,18 @@ export function createTrials(shell: Shell, port = randomInt(23_800, 29_000)): Tr
       const output = await runOnData('examine', port, getNumber(status, 'Revision'));
       return { ...parseContents(output), bytes: getNumber(status, 'Size') };
     },
-    async prove(revision) {
+    async testRestore(revision) {
       const status = await runOnData('status');
       const last = getNumber(status, 'Revision');
       const bump = status.includes('bump-revision') ? Math.max(0, revision - last) : 0;
-      const trial = [port, last + bump, ...formatBump(bump)];
+      const args = [port, last + bump, ...formatBump(bump)];
       try {
-        const output = await runOnData('trial', ...trial);
+        const output = await runOnData('trial', ...args);
         const pageSize = getNumber(output, 'PageSize');
         return { bump, revision: getNumber(output, 'Revision'), pageSize, ...parseFingerprint(output) };
       } catch (error) {
         if (!failedWith(error, 'login') || shell.hasLogin) throw error;
-        const output = await runOnData('trial_without_login', ...trial);
+        const output = await runOnData('trial_without_login', ...args);
         if (!hasRootWithoutPassword(output)) throw error;
         return { bump, revision: getNumber(output, 'Revision'), pageSize: 0, keys: null, hash: null };
       }

@@ -1,37 +1,41 @@
 /* Compares the running members with the trial restore of the source. */
 import { ExpectedError, getErrorMessage } from '../../text/error.ts';
 import { getState, getStatus, isRunning, type Member } from '../plan/members.ts';
-import { compareWithProof, type Verdict } from '../plan/next-step.ts';
-import type { Proof, RestoreRecord } from '../plan/record.ts';
+import { compareWithExpected, type Verdict } from '../plan/next-step.ts';
+import type { ExpectedState, RestoreRecord } from '../plan/record.ts';
+import { withSandbox } from './choose-sandbox.ts';
 import { failedWith, StepError, type Volume } from './ports.ts';
 import { copyOriginal, findUnrecordedSource } from './read-again.ts';
 import type { Session } from './session.ts';
-import { proveSource } from './source.ts';
-import { useTrials } from './trial-places.ts';
+import { testRestoreSource } from './source.ts';
 
 export type Unverified = 'compacted' | 'incomplete' | 'unrecorded' | 'no-login';
 
 /** Returns the proof that each member has met, or why that can't be known any more. Throws if a member has other data. */
-export async function prove(session: Session, record: RestoreRecord): Promise<Proof | Unverified> {
+export async function verifyRestore(session: Session, record: RestoreRecord): Promise<ExpectedState | Unverified> {
   const { ports, etcd } = session;
   const [first = ''] = etcd.pods;
   if (record.proof?.hash === null) return checkWithoutLogin(session, record);
   ports.say('Waiting until etcd accepts a write');
   await retry(session, first, (volume) => volume.testWrite(record.id));
-  const proof = record.proof ?? (await rebuildProof(session, record, first));
-  if (proof === null) return 'unrecorded';
-  return compareMembers(session, record, proof);
+  const expected = record.proof ?? (await rebuildExpectedState(session, record, first));
+  if (expected === null) return 'unrecorded';
+  return compareMembers(session, record, expected);
 }
 
-async function compareMembers(session: Session, record: RestoreRecord, proof: Proof): Promise<Proof | Unverified> {
+async function compareMembers(
+  session: Session,
+  record: RestoreRecord,
+  expected: ExpectedState,
+): Promise<ExpectedState | Unverified> {
   const { ports, etcd } = session;
   ports.say('Comparing each member with the source');
   const fingerprints = await Promise.all(
-    etcd.pods.map((pod) => retry(session, pod, (volume) => volume.readFingerprint(proof))),
+    etcd.pods.map((pod) => retry(session, pod, (volume) => volume.readFingerprint(expected))),
   );
   const clusterId = record.newClusterId ?? fingerprints[0]?.clusterId;
-  const verdicts = fingerprints.map((fingerprint) => compareWithProof(fingerprint, proof, clusterId));
-  if (verdicts.every((verdict) => verdict === 'proved')) return record.mayLackWrites ? 'incomplete' : proof;
+  const verdicts = fingerprints.map((fingerprint) => compareWithExpected(fingerprint, expected, clusterId));
+  if (verdicts.every((verdict) => verdict === 'proved')) return record.mayLackWrites ? 'incomplete' : expected;
   // A proof that was made afterwards may itself be wrong.
   if (record.proof === undefined) return 'unrecorded';
   const faults = verdicts.flatMap((verdict, index) =>
@@ -68,12 +72,16 @@ const FAULTS: Readonly<Record<Verdict, string | null>> = {
 };
 
 /** Version 0.3.1 recorded no proof. Its bump shows in the members, which it marked as compacted up to there. */
-async function rebuildProof(session: Session, record: RestoreRecord, pod: string): Promise<Proof | null> {
-  if ((await useTrials(session, [], () => Promise.resolve(true))) === null) return null;
+async function rebuildExpectedState(
+  session: Session,
+  record: RestoreRecord,
+  pod: string,
+): Promise<ExpectedState | null> {
+  if ((await withSandbox(session, [], () => Promise.resolve(true))) === null) return null;
   const file =
     (await findUnrecordedSource(session, record)) ?? (await copyOriginal(session, record.source, record.id))?.file;
   if (file === undefined) return null;
-  return proveSource(session, file, await retry(session, pod, (volume) => volume.readCompaction()));
+  return testRestoreSource(session, file, await retry(session, pod, (volume) => volume.readCompaction()));
 }
 
 /** Tries a step until the member has started, also if it does so in a new pod. */
