@@ -1,6 +1,7 @@
 /*
- * `etcd-guard restore`. `plan` decides, without any I/O; `run` takes the steps in order, through its ports; `io`
- * implements those with kubectl and a shell in the pods. docs/dev/adr/0021-restore.md says why it works this way.
+ * `etcd-guard restore`. `plan` makes the decisions, without any I/O. `run` executes the steps in order, through the
+ * interfaces in run/ports.ts. `io` implements those interfaces with kubectl and a shell in the pods.
+ * docs/dev/adr/0021-restore.md explains the design.
  */
 import { randomInt } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -106,11 +107,11 @@ function createPorts(kubectl: Kubectl, options: PodsOptions & Pick<Config, 'yes'
       );
       return () => clearTimeout(timer);
     },
-    // A monotonic clock stands still while a laptop sleeps, but the lock expires all the same.
+    // Wall-clock time: a monotonic clock stops while a laptop sleeps, but the lock still expires.
     now: Date.now,
     async beginCleanUp() {
       end();
-      // Steps beside the one that has failed need a moment to notice.
+      // Let the steps that run in parallel with the failed one see the abort before the signal is replaced.
       await delay(0);
       kubectl.signal = AbortSignal.timeout(CLEAN_UP_MS);
     },

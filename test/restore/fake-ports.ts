@@ -266,7 +266,7 @@ class FakeRun {
       upload: (file, path) =>
         step('upload', ({ disk }) => {
           needSpace();
-          // There has to be room for the file, and for unpacking it.
+          // There has to be space for the file, and for unpacking it.
           const sources = [...disk].filter(([name, data]) => data !== null && name.includes('.source-'));
           if (sources.length + 2 > (world.setting.spaceForCopies ?? 10)) throw new StepError('no-room', 'no room');
           if (!sandbox.holds(file)) world.countTransfer();

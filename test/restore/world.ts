@@ -29,9 +29,9 @@ export interface Setting {
   readonly isIdle?: boolean;
   /** These have the last write only in their WAL, as after the loss of the quorum under load. */
   readonly unapplied?: readonly string[];
-  /** A trial in a member's own pod runs out of this. */
+  /** The sandbox in a member's own pod runs out of this. */
   readonly lacksInPod?: 'no-room' | 'no-memory';
-  /** The free space of each volume, in copies of the database, in addition to the room for a WAL. */
+  /** The free space of each volume, in copies of the database, in addition to the space for a WAL. */
   readonly spaceForCopies?: number;
   readonly quotaBytes?: number;
   readonly loginProblem?: LoginProblem['kind'];

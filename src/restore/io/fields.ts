@@ -20,7 +20,7 @@ export function getId(output: string, name: string): string {
   return BigInt(getText(output, name)).toString(16);
 }
 
-/** The keys can't be counted without a login, or during a CORRUPT alarm. */
+/** `keys` is absent if the keys can't be counted: without the required credentials, or during a CORRUPT alarm. */
 export function parseContents(output: string) {
   const alarms = [...output.matchAll(/(?:memberID:\s*(\d+)\s+)?alarm:\s*CORRUPT/g)];
   return {
@@ -34,7 +34,7 @@ export function parseFingerprint(output: string) {
   return { keys: getNumber(output, 'Count'), hash: getText(output, 'Hash') };
 }
 
-/** Returns etcd's words if it has asked for a login, or rejected one. */
+/** Returns etcd's error message if it requires credentials or has rejected them. */
 export function findLoginError(output: string): string | null {
   return /(etcdserver|auth): (authentication failed|user name|permission denied)[^"\n\\]*/.exec(output)?.[0] ?? null;
 }
@@ -44,7 +44,7 @@ export function hasRootWithoutPassword(output: string): boolean {
   return output.includes('password was given for no password user');
 }
 
-/** Reads a member list in JSON. JSON.parse would round the IDs. */
+/** Parses a member list in JSON. It avoids JSON.parse, which would round the 64-bit IDs. */
 export function parseMemberList(output: string): readonly Peer[] {
   return [...output.matchAll(/\{"id":(\d+),[^{}]*?"peerURLs":\[((?:"[^"]*",?)*)\]/gi)].map(
     ([, id = '0', urls = '']) => ({
@@ -54,7 +54,7 @@ export function parseMemberList(output: string): readonly Peer[] {
   );
 }
 
-/** Reads the peers from the log of an etcd that has started on a copy. */
+/** Reads the peers from the log of the etcd in a sandbox. */
 export function parseLoggedPeers(output: string): readonly Peer[] {
   return [...output.matchAll(/"remote-peer-id":"(\w+)","remote-peer-urls":\[((?:"[^"]*",?)*)\]/g)].map(
     ([, id = '0', urls = '']) => ({ id, urls: listUrls(urls) }),

@@ -1,4 +1,4 @@
-/* Files on the user's machine. None is read into memory whole. */
+/* Handles files on the user's machine. Snapshots and archives are streamed, never loaded into memory. */
 import { createHash } from 'node:crypto';
 import { constants, createReadStream, existsSync } from 'node:fs';
 import { access, copyFile, rename, rm, stat } from 'node:fs/promises';
@@ -11,7 +11,10 @@ import type { LocalFile, Ports, SourceFile } from '../run/ports.ts';
 export const CHECKSUM_BYTES = 32;
 const PAGE_BYTES = 4096;
 
-/** `content` is the file without its last bytes, if those are the SHA-256 of the rest, as in a snapshot. */
+/**
+ * Hashes a file. If the file ends with the SHA-256 of the bytes before it, as a snapshot does, `content` describes
+ * those bytes. Otherwise `content` is null.
+ */
 export async function hashFile(path: string): Promise<LocalFile & { readonly content: LocalFile | null }> {
   const { size: bytes } = await stat(path);
   const length = Math.max(0, bytes - CHECKSUM_BYTES);
@@ -58,7 +61,8 @@ export async function checkCanKeep(path: string): Promise<void> {
 }
 
 export async function keepFile(file: LocalFile, path: string): ReturnType<Ports['keep']> {
-  // The temporary folder may be on another file system, and a half copy must not get the name.
+  // The temporary directory may be on another file system, which requires a copy. Use an interim name, so that an
+  // incomplete copy never has the final name.
   const partial = `${path}.${Date.now()}.part`;
   try {
     await rename(file.path, partial).catch(() => copyFile(file.path, partial));

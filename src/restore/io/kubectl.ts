@@ -1,4 +1,4 @@
-/* Every request goes through the user's kubectl, so that it alone decides which cluster is meant and who asks. */
+/* Sends every request through the user's kubectl, so that only kubectl selects the cluster and the credentials. */
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ExpectedError } from '../../text/error.ts';
@@ -11,7 +11,7 @@ import { ProcessError, runProcess, type ProcessOptions } from './process.ts';
 
 const BATCH_MS = 100;
 const REQUEST_TIMEOUT_MS = 120_000;
-/** GitOps tools remove fields whose manager is kubectl. */
+/** We use our own field manager, because GitOps tools remove fields that are managed by kubectl. */
 const FIELD_MANAGER = '--field-manager=etcd-guard-restore';
 
 export interface KubectlContext {
@@ -35,7 +35,7 @@ export async function readContext(command: readonly string[], signal: AbortSigna
   return { name, server, namespace };
 }
 
-/** Names the context in each call, since somebody may switch the kubeconfig's current context during a run. */
+/** Adds --context to the command, because the kubeconfig's current context may be switched during a run. */
 export function pinContext(command: readonly string[], { name }: KubectlContext): readonly string[] {
   return name === '' || command.some((word) => /^--context(=|$)/.test(word))
     ? command
@@ -68,7 +68,7 @@ export class Kubectl implements Kubernetes {
   }
 
   stream<T>(args: readonly string[], options: ProcessOptions<T>): Promise<T> {
-    // Later arguments may hold a pod's variables, and so its passwords.
+    // Log only the first arguments. Later ones may contain a pod's environment variables, including passwords.
     this.log?.(`kubectl ${args.slice(0, 3).join(' ')}\n`);
     return runProcess([...this.#command, ...args], {
       ...options,
@@ -109,7 +109,10 @@ export class Kubectl implements Kubernetes {
     }
   }
 
-  /** The steps of all members poll, so they share a call. It begins after the last of them has asked. */
+  /**
+   * The steps of all members poll the pods, so concurrent callers share one request. That request starts after the last
+   * of them has called, so no caller gets a list from before its call.
+   */
   listPods(): Promise<readonly Pod[]> {
     return (this.#nextList ??= this.#lastList.then(async () => {
       await delay(BATCH_MS);
@@ -169,8 +172,8 @@ export class Kubectl implements Kubernetes {
   }
 
   /**
-   * Some versions of `--raw` drop the path of the server's URL, and so reach another cluster behind a proxy such as
-   * Rancher. With the path in front, a request stays in this cluster either way.
+   * In some versions of kubectl, `--raw` drops the path of the server URL. Behind a proxy such as Rancher, the request
+   * then reaches another cluster. With that path as a prefix, the request stays in this cluster with every version.
    */
   async #findRawPrefix(): Promise<string> {
     const path = URL.parse(this.#context.server)?.pathname.replace(/\/+$/, '') ?? '';

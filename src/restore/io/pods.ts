@@ -29,13 +29,13 @@ import { Shell, type ShellOptions } from './shell.ts';
 import { createVolume } from './volume.ts';
 
 const POLL_MS = 1_000;
-/** After a failed pull the kubelet waits before it asks again, also for a new container. */
+/** After a failed image pull, the kubelet backs off before it pulls that image again, even for a new container. */
 const PULL_BACK_OFF_MS = 90_000;
-/** A node that was lost a moment ago still counts as Ready, so its pod is opened in vain. */
+/** A node that has just been lost is still reported as Ready, so the node is checked again while we wait for a pod. */
 const POLLS_PER_NODE_CHECK = 10;
 const STATUS_LAG_MS = 3_000;
 const HEARTBEAT_MS = 60_000;
-/** A short --timeout is for pods that don't start, not for a large database. */
+/** A short --timeout is meant for pods that don't start. It must not abort a step on a large database. */
 const MIN_STEP_TIMEOUT_MS = 420_000;
 
 export interface PodsOptions extends Pick<ShellOptions, 'login' | 'temporaryFolder' | 'timeoutMs' | 'say'> {
@@ -69,7 +69,7 @@ export class Pods {
     const restarts = task.kind === 'restore' || task.kind === 'undo';
     const work = getWorkFolder(etcd.volumes[0], name, restarts);
     await this.#addContainer(member, buildCopier(member, `busybox-${name}`, work, images.busybox), 'terminated');
-    // The member's own pull policy shows whether it could start again.
+    // Use the member's own pull policy, to find out before the stop whether its image is available for the restart.
     const { imagePullPolicy = 'IfNotPresent' } = member.container;
     const worker = { ...buildWorker(member, `restore-${name}`, work), ...(restarts && { imagePullPolicy }) };
     const shell = await this.#startWorker(member, worker, work);
@@ -87,7 +87,8 @@ export class Pods {
         ? { tools: shell, version: undefined }
         : await this.#findPrograms(member, shell, `tools-${name}`, work);
     const awaitStop = async (): Promise<void> => {
-      // A member that is down may be about to restart. Once the kubelet has run a later container, it knows the new image.
+      // A member that is down may be about to restart. So first run one more container: once that has run, the kubelet
+      // has also seen the earlier image change, and won't start etcd again.
       await this.#addContainer(
         member,
         buildContainer(member, `stopped-${name}`, [`${work}.bin`, 'true']),
@@ -99,7 +100,7 @@ export class Pods {
     return createVolume(tools, { member, settings, version, awaitStop });
   }
 
-  /** Returns a shell that has etcd's programs, and their version. */
+  /** Returns a shell in a container that has etcd's programs, and the version of those programs. */
   async #findPrograms(member: Member, shell: Shell, name: string, work: string) {
     const { tools: image } = this.#options.images;
     const own = await readPrograms(shell, member.image);
@@ -107,7 +108,7 @@ export class Pods {
       checkPrograms(own, own);
       return { tools: shell, version: own.version };
     }
-    // The files that it unpacks have to belong to the member's user, whatever the user of this image is.
+    // The unpacked files must belong to the member's user, not to the default user of the tools image.
     const worker = withImage(buildWorker(member, name, work), image);
     const securityContext = { ...worker.securityContext, runAsUser: Number(await shell.run('id', '-u')) };
     const tools = await this.#startWorker(member, { ...worker, securityContext }, work);
@@ -148,7 +149,7 @@ export class Pods {
     await Promise.allSettled([...this.#shells.map((shell) => shell.close()), ...deletions]);
   }
 
-  /** A scratch pod that can't be deleted ends by itself. */
+  /** Errors are ignored, because a temporary pod exits by itself once it is no longer used. */
   async #deleteScratchPods(...selection: readonly string[]): Promise<void> {
     await this.#kubectl.run(['delete', 'pod', ...selection, '--wait=false']).catch(() => undefined);
   }
@@ -163,8 +164,8 @@ export class Pods {
   }
 
   /**
-   * With cgroup v2, a trial that runs out of memory takes its container along, but leaves the work folder. `replace`
-   * then starts another container, and returns its name.
+   * With cgroup v2, a test restore that runs out of memory gets its whole container killed, but the work directory
+   * remains. `replace` then starts another container, and returns its name.
    */
   async #openShell(id: PodId, firstContainer: string, work: string, replace?: () => Promise<string>): Promise<Shell> {
     let container = firstContainer;
@@ -177,7 +178,7 @@ export class Pods {
         this.#kubectl.stream(['exec', '-i', id.name, '-c', container, '--', ...command], options),
       checkAlive: async (wasKilled) => {
         const name = container;
-        // The kubelet reports the end of a container a moment later.
+        // The kubelet needs a moment to report that a container has ended.
         if (wasKilled) await delay(STATUS_LAG_MS, undefined, { signal: this.#kubectl.signal });
         const { terminated } = getState(await this.#readPod(id), name);
         if (terminated === undefined) return;

@@ -33,7 +33,7 @@ export async function runProcess<T>(
   const ended = new Promise<number | Error | null>((resolve) => child.once('exit', resolve).once('error', resolve));
   const stderr = text(child.stderr).catch(() => '');
   const unsubscribe = onAbort([signal], () => child.kill());
-  // The exit code says why a process has not read its input.
+  // Ignore write errors. If the process stops reading its input, its exit code gives the reason.
   pipeline(Readable.from(input), child.stdin).catch(() => undefined);
   const finish = async (): Promise<T> => {
     const result = await read(child.stdout);

@@ -12,7 +12,7 @@ export function formatBump(bump: number): readonly string[] {
   return bump === 0 ? [] : [`--bump-revision=${bump}`, '--mark-compacted'];
 }
 
-/** The port is for the copy's metrics. Two runs may share a pod, so each takes another. */
+/** The sandbox's etcd serves its metrics on `port`. The port is random, because two runs may use the same pod. */
 export function createSandbox(shell: Shell, port = randomInt(23_800, 29_000)): Sandbox {
   const runOnData = (...step: readonly (string | number)[]): Promise<string> =>
     shell.run(...step).catch(async (error: unknown) => {
@@ -22,7 +22,7 @@ export function createSandbox(shell: Shell, port = randomInt(23_800, 29_000)): S
       });
       throw error;
     });
-  /** `stageAgain` brings a fresh database, since a replay that has failed may have changed it. */
+  /** `stageAgain` copies the database again after a failed replay, which may have modified the first copy. */
   const replayStaged = async (stage: () => Promise<unknown>, stageAgain: () => Promise<unknown>) => {
     shell.loaded = null;
     const replayed = await stage()
@@ -84,7 +84,7 @@ export function createSandbox(shell: Shell, port = randomInt(23_800, 29_000)): S
   };
 }
 
-/** Applies what is committed, notes the revision, and then applies the rest. */
+/** Applies the committed entries, records the revision, and then applies the uncommitted entries. */
 async function replayWal(shell: Shell, port: number): Promise<Replayed> {
   const readTail = async () => {
     const tail = await readWalTail(shell, STAGED_WAL);
@@ -94,7 +94,7 @@ async function replayWal(shell: Shell, port: number): Promise<Replayed> {
   const tail = await readTail();
   const output = await shell.run('replay', port, tail.commit);
   if (tail.lastWrite.index > tail.commit) {
-    // The first start may have added records.
+    // Read the WAL again, because the first replay may have appended records.
     const now = await readTail();
     await shell.run('append', now.path, now.offset, buildCommitFrame(now).toString('hex'));
     await shell.run('replay', port, now.lastEntry.index);

@@ -1,4 +1,7 @@
-/* Runs the steps of steps.sh in a container. kubectl exec can cut a stream short and still succeed, so each is checked. */
+/*
+ * Runs the steps of steps.sh in a container. kubectl exec can truncate a stream and still succeed, so every stream is
+ * checked for completeness.
+ */
 import { randomUUID } from 'node:crypto';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { readFile, rm, truncate } from 'node:fs/promises';
@@ -22,15 +25,15 @@ const RUN = 'export PATH="$0/bin:$PATH"; cd "$0" && exec sh steps "$@"';
 
 export interface ShellOptions {
   readonly pod: string;
-  /** The work folder. busybox has the same path with `.bin`. */
+  /** The work directory. The busybox binary is at the same path plus `.bin`. */
   readonly work: string;
   readonly exec: <T>(command: readonly string[], options: ProcessOptions<T>) => Promise<T>;
-  /** Throws if the pod or the container has ended. `wasKilled` says how the step has ended. */
+  /** Throws if the pod or the container has ended. `wasKilled` is true if the step was ended by SIGKILL. */
   readonly checkAlive: (wasKilled: boolean) => Promise<void>;
   /** USER:PASSWORD, or empty. */
   readonly login: string;
   readonly temporaryFolder: string;
-  /** How long a step may move no data. */
+  /** How long a step may run without transferring any data. */
   readonly timeoutMs: number;
   readonly say: (text: string) => void;
 }
@@ -40,7 +43,7 @@ type Chunks = AsyncIterable<Buffer>;
 
 export class Shell {
   clientFlags: readonly string[] = [];
-  /** The checksum of the snapshot that the work folder has as `db`. */
+  /** The checksum of the snapshot that is stored as `db` in the work directory. */
   loaded: string | null = null;
   readonly #options: ShellOptions;
 
@@ -60,12 +63,15 @@ export class Shell {
     return this.#exec(step, text);
   }
 
-  /** Ends the container, which then removes the work folder. */
+  /** Tells the container to exit. It removes its work directory when it does. */
   async close(): Promise<void> {
     await this.run('rm', '-f', 'used');
   }
 
-  /** Replaces all data in the work folder. A file that is there already is moved, and not transferred again. */
+  /**
+   * Uploads a file, and discards all other data in the work directory. If the file is already there as `db`, it is
+   * moved instead of transferred again.
+   */
   async upload(file: LocalFile, path: string): Promise<void> {
     const isHere = this.loaded === file.sha256;
     this.loaded = null;
@@ -78,7 +84,7 @@ export class Shell {
     }
   }
 
-  /** Saves the output of a step, which ends with its SHA-256. */
+  /** Saves the output of a step to a temporary file. The output must end with its own SHA-256. */
   async download(step: Step, checksum: 'keep' | 'strip'): Promise<LocalFile> {
     const { pod, temporaryFolder } = this.#options;
     const path = join(temporaryFolder, randomUUID());
@@ -112,7 +118,7 @@ export class Shell {
     });
   }
 
-  /** Repeats an attempt whose connection breaks, or which returns null because its checksum is wrong. */
+  /** Retries an attempt if its connection breaks, or if it returns null, which means a checksum mismatch. */
   async #transfer<T>(what: string, attempt: () => Promise<T | null>): Promise<T> {
     for (let attempts = 1; ; attempts++) {
       const result = await attempt().catch((error: unknown) => {
@@ -130,7 +136,7 @@ export class Shell {
     }
   }
 
-  /** The step ends only after we have confirmed the end of its output, so that a slow connection loses nothing. */
+  /** Runs a step. It exits only after we confirm its end marker, so no output is lost on a slow connection. */
   async #exec<T>(step: Step, read: (output: Chunks) => Promise<T>): Promise<T> {
     const { pod, login } = this.#options;
     const progress = trackProgress(this.#options);
@@ -176,7 +182,7 @@ export class Shell {
 
   async #explain({ exitCode, message }: ProcessError): Promise<Error> {
     const { pod, checkAlive } = this.#options;
-    // A container that ends takes its work folder along, which can look like any other failure.
+    // Check this first: an exiting container removes its work directory, which can cause any of the errors below.
     await checkAlive(exitCode === EXIT.killed);
     if (exitCode === EXIT.kubectl) return new StepError('connection', `${pod}: ${message}`);
     if (exitCode === EXIT.damaged) return new StepError('damaged', message);
@@ -195,7 +201,7 @@ function explainLocally(error: unknown): never {
   throw new ExpectedError('the temporary directory of this machine is full. Set TMPDIR to one with more space');
 }
 
-/** Reports on a long step, and aborts one that has stalled. */
+/** Prints the progress of a long step, and aborts a step that has stalled. */
 function trackProgress({ pod, say, timeoutMs }: ShellOptions, totalBytes?: number) {
   const stall = new AbortController();
   const deadline = setTimeout(

@@ -1,11 +1,14 @@
 # shellcheck shell=dash disable=SC3040  # busybox has pipefail
-# The steps that a restore runs in a pod, under busybox and in its work folder. They only copy, rename, and run etcd's
-# programs. The arguments are a function and its arguments. stdin has the login in its first line, since the API
-# server's audit log records arguments, and the flags that lead etcdctl to etcd in its second. A third line confirms
-# that the output has arrived.
+# The steps that a restore runs in a pod, with busybox and in the work directory. They only copy files, rename files,
+# and run etcd's programs. The arguments are the name of a function and its arguments.
 #
-# Exit codes: 10 if a step has failed, 11 if the data is damaged, 12 if the volume lacks room, 13 if the member has
-# changed its files during a copy.
+# Except for the step `receive`, which reads a file from it, stdin has three lines:
+#   1. USER:PASSWORD. It is not an argument, because the API server's audit log records arguments.
+#   2. The flags with which etcdctl connects to etcd.
+#   3. An empty line, which the caller sends once it has received all output.
+#
+# Exit codes: 10 if a step has failed, 11 if the data is damaged, 12 if the volume lacks free space, 13 if the member
+# has changed its files during a copy.
 set -euo pipefail
 umask 077
 
@@ -13,7 +16,8 @@ fail() { echo "$2" >&2; exit "$1"; }
 explain() { grep -m 1 -E '^(Error|panic|fatal)|"level":"(panic|fatal)"' "$1" || tail -n 1 "$1"; }
 try() { "$@" 2>log || fail 10 "$(explain log)"; }
 
-# blame CODE LOG: a program has failed on the data. That is the data's fault only if nothing speaks for another cause.
+# blame CODE LOG: classifies the failure of a program that was reading the data. The data counts as damaged only if
+# neither the exit code nor the log points to another cause.
 blame() {
   [ "$1" -ne 137 ] || exit 137
   ! grep -qi -e 'no space left' -e 'quota exceeded' "$2" || fail 12 'no space is left'
@@ -27,9 +31,9 @@ on_files() {
   "$@" 2>log || { grep -iE 'denied|input/output|i/o error|no space|quota exceeded' log >cause || fail 10 "$(explain log)"; blame 1 cause; }
 }
 
-# etcd 3.4 asks for this on ARM.
+# etcd 3.4 starts on ARM only if ETCD_UNSUPPORTED_ARCH names the architecture.
 arch="$(uname -m | sed s/aarch64/arm64/)"
-# etcd's programs must not see the member's variables.
+# etcd's programs must not inherit the member's environment variables.
 clean() { env -i PATH="$PATH" ETCD_UNSUPPORTED_ARCH="$arch" "$@"; }
 utl() { clean "$(command -v etcdutl || echo etcdctl)" "$@"; }
 # shellcheck disable=SC2086  # a list of flags
@@ -50,7 +54,7 @@ programs() {
 list() { for part; do for path in "$part" "$part".*; do [ ! -e "$path" ] || echo "$path"; done; done; }
 remove() { try rm -rf "$@"; }
 
-# move [FROM TO]...: an empty FROM stands for an empty folder.
+# move [FROM TO]...: if FROM is an empty string, TO is created as an empty directory.
 move() {
   while [ $# -gt 0 ]; do
     [ ! -e "$2" ] || fail 10 "$2 exists"
@@ -65,12 +69,14 @@ free_kib() { path="$1"; until [ -e "$path" ]; do path="$(dirname "$path")"; done
 used_kib() { { du -ckL "$@" 2>/dev/null || true; } | awk 'END { print $1 + 0 }'; }
 discard() { remove db staged archive received; }
 
-# need_room KIB PATH: a full volume would harm a member that runs. An etcd takes 125 MiB for its WAL.
+# need_room KIB PATH: fails unless PATH has KIB free, plus a reserve for the 125 MiB that etcd allocates for its WAL. A
+# full volume would harm a running member.
 need_room() {
   [ "$(free_kib "$2")" -gt $(($1 + 140000)) ] || fail 12 "its volume needs $((($1 + 140000) / 1024)) MiB of free space"
 }
 
-# room DATA WAL [LEFTOVER]...: prints the free KiB for the data, the WAL and this folder. Our own files count as free.
+# room DATA WAL [LEFTOVER]...: prints the free KiB for the data, the WAL and the work directory. The restore's own
+# temporary files count as free space.
 room() {
   data="$1" wal="$2"
   shift 2
@@ -80,7 +86,7 @@ room() {
 
 size() { if [ -e "$1" ]; then stat -c %s "$1"; else echo 0; fi; }
 
-# measure FOLDER...: prints the KiB of each that exists.
+# measure DIRECTORY...: prints the size in KiB of each directory that exists.
 measure() {
   for path; do
     if error="$(ls "$path/" 2>&1)"; then
@@ -98,7 +104,7 @@ copy() {
   on_files cp -a "$1" "$2"
 }
 
-# segments WAL: prints the last two, each after the number of bytes that it uses.
+# segments WAL: prints the used bytes and the path of each of the last two WAL segments.
 segments() {
   measure "$1" >/dev/null
   for path in "$1"/*.wal; do [ ! -e "$path" ] || echo "$path"; done | tail -n 2 | while IFS= read -r path; do
@@ -107,7 +113,7 @@ segments() {
   done
 }
 
-# find_padding FILE: sets `end` to within 16 KiB of where the zeros begin with which etcd pads a segment.
+# find_padding FILE: etcd pads a segment with zeros. Sets `end` to the start of that padding, rounded up to 16 KiB.
 find_padding() {
   end="$(size "$1")"
   for block in 4194304 262144 16384; do
@@ -120,7 +126,7 @@ find_padding() {
   done
 }
 
-# slices FILE [FIRST COUNT]...: prints these blocks of 4 KiB.
+# slices FILE [FIRST COUNT]...: prints each range of the file. FIRST and COUNT are in blocks of 4 KiB.
 slices() {
   file="$1"
   shift
@@ -132,10 +138,10 @@ slices() {
 # seal COMMAND...: appends the SHA-256 of the output, as etcd does to a snapshot.
 seal() { { "$@" | tee /dev/fd/3 | sha256sum | cut -c 1-64 | xxd -r -p; } 3>&1 | cat; }
 
-# This has to fail before the upload begins: kubectl exec hangs if nobody reads what it sends.
+# Checks the free space before the upload begins, because kubectl exec hangs if the step stops reading its input.
 make_room() { discard; need_room "$1" .; need_room "$1" "$2"; }
 
-# receive PATH SHA256: the file gets its name only if it is whole.
+# receive PATH SHA256: saves stdin, and renames the file to PATH only if its checksum matches.
 receive() {
   sum="$(on_files tee received | sha256sum)"
   [ "${sum%% *}" != "$2" ] || adopt_as received "$1"
@@ -143,16 +149,17 @@ receive() {
 }
 adopt_as() { try mkdir -p "${2%/*}"; on_files mv "$1" "$2"; }
 
-# etcdctl writes only to files. It fails when it syncs this one, which is after it has written all.
+# etcdctl can save a snapshot only to a file, so that file is a link to a pipe. Syncing the pipe fails with "invalid
+# argument". That error is harmless, because all data has been written by then.
 snapshot() {
   ln -sf /dev/fd/3 snapshot.part
   ctl snapshot save snapshot --command-timeout=24h 3>&1 >log 2>&1 | cat ||
     grep -q 'invalid argument' log || fail 10 "$(explain log)"
 }
-# The caller checks the copy.
+# Also writes the snapshot to `db`. Write errors are ignored, because the caller verifies the checksum of that copy.
 snapshot_and_copy() { discard; snapshot | { tee db 2>/dev/null || true; }; }
 
-# link_files SNAP WAL: the folder `links` then has the member's files, without those that etcd has only prepared.
+# link_files SNAP WAL: fills the directory `links` with symlinks to the member's files, except preallocated WAL files.
 link_files() {
   rm -rf links
   mkdir -p links/snap links/wal
@@ -160,21 +167,22 @@ link_files() {
   for path in "$2"/*.wal; do [ ! -e "$path" ] || ln -s "$path" links/wal; done
 }
 
-# unchanged COMMAND...: each commit changes the first two pages of the database.
+# unchanged COMMAND...: fails if the database changes while the command runs. Comparing the first two pages is enough,
+# because every commit writes to one of them.
 unchanged() {
   before="$(head -c 131072 links/snap/db 2>&1 | sha256sum || true)"
   on_files "$@"
   [ "$(head -c 131072 links/snap/db 2>&1 | sha256sum)" = "$before" ] || fail 13 'its database has changed during the copy'
 }
 
-# archive SNAP WAL [SEGMENT BYTES]: leaves out the rest of that segment.
+# archive SNAP WAL [SEGMENT BYTES]: prints a tar file of the member's files, with SEGMENT cut to BYTES if possible.
 archive() {
   link_files "$1" "$2"
   if [ $# -gt 2 ] && head -c "$4" "$3" >segment 2>log; then mv segment "links/wal/${3##*/}"; fi
   unchanged tar -ch -C links snap wal
 }
 
-# size_of_copy SNAP WAL: in KiB, without the padding of the last segment.
+# size_of_copy SNAP WAL: prints the size of the member's files in KiB, without the padding of the last segment.
 size_of_copy() {
   link_files "$1" "$2"
   last="$(segments "$2" | tail -n 1)"
@@ -182,7 +190,7 @@ size_of_copy() {
   echo $(($(used_kib links) + ${last%% *} / 1024))
 }
 
-# copy_files FOLDER SNAP WAL [SEGMENT BYTES]: leaves out the rest of that segment.
+# copy_files DIRECTORY SNAP WAL [SEGMENT BYTES]: copies the member's files, with SEGMENT cut to BYTES.
 copy_files() {
   folder="$1"
   shift
@@ -200,30 +208,32 @@ copy_files() {
 stage() { discard; copy_files staged/member "$@"; }
 
 extract() { rm -rf staged; mkdir -p staged/member/snap staged/member/wal; try tar -xf archive -C staged/member; }
-# place SNAP WAL COMMAND...: moves the files that the command stages there.
+# place SNAP WAL COMMAND...: runs a command that creates staged/member, and moves the result to SNAP and WAL.
 place() { snap="$1" wal="$2"; shift 2; "$@"; move staged/member/snap "$snap" staged/member/wal "$wal"; }
 
 # --- the member ---
 
-# ask TIMEOUT: also prints etcd's errors.
+# ask TIMEOUT: prints the member's status and its number of keys, or etcd's error messages.
 ask() {
   ctl endpoint status --dial-timeout="$1" --command-timeout="$1" -w fields 2>&1 || return 0
   count --consistency=s --command-timeout=30s 2>&1 || true
 }
 count() { ctl get '' --from-key --limit=1 --keys-only -w fields "$@" | grep '^"Count"'; }
 
-# etcd asks its quorum before it checks who reads, so even its refusal shows that there is a quorum.
+# etcd confirms a read with its quorum before it checks the user, so even an authentication error shows a quorum.
 read_with_quorum() { count --command-timeout=5s 2>&1 || true; }
-# etcd's answer tells whether root has a password.
+# Logs in with a wrong password. etcd's error message shows whether root has a password at all.
 log_in_as_root() { login=root:unknown; ctl user list --command-timeout=5s 2>&1 || true; }
 
-# members PEER_URL: from etcd 3.5 on, etcdctl needs a quorum for this. The peer port needs none, but may need TLS.
+# members PEER_URL: prints the member list. The peer port is tried first, because it needs no quorum, which etcdctl does
+# from etcd 3.5 on. etcdctl is the fallback, because the peer port may require TLS.
 members() {
   timeout 5 env -i PATH="$PATH" wget -q -O - "$1/members" 2>/dev/null ||
     ctl member list --dial-timeout=5s --command-timeout=5s -w json 2>/dev/null || true
 }
 
-# probe URL HOST PORT: prints the cluster ID of the member at that peer URL, or "connected" if TLS hides that.
+# probe URL HOST PORT: prints the cluster ID of the member at that peer URL. With TLS the ID can't be read, so it prints
+# "connected" if the port is open.
 probe() {
   case "$1" in
     http:*) timeout 5 env -i PATH="$PATH" wget -S -O /dev/null "$1/members" 2>&1 | grep -i x-etcd-cluster-id || true ;;
@@ -237,7 +247,8 @@ write() {
   try ctl del "$1" --command-timeout=10s
 }
 
-# fingerprint REVISION PAGE_SIZE: the first read is linearizable, so the member has a leader.
+# fingerprint REVISION PAGE_SIZE: prints the number of keys and their hash. The first read is linearizable, so it also
+# checks that the member has a leader.
 fingerprint() {
   try count --rev="$1" --command-timeout=30s
   if [ "$2" -eq 0 ]; then
@@ -247,7 +258,8 @@ fingerprint() {
   fi
 }
 
-# Only a transaction takes a key with any bytes. It reads them quoted, as they are printed.
+# Uses `etcdctl txn`, because only that command accepts keys with arbitrary bytes. It parses keys in the same quoted
+# form in which etcdctl prints them.
 read_pages() {
   key='"\x00"'
   while :; do
@@ -259,15 +271,15 @@ read_pages() {
   done
 }
 
-# --- copies; never beside a running etcd ---
+# --- steps on a copy of the data; never run them in a pod whose etcd is running ---
 
-# unpack FILE [FLAG]...: the file has been checked on its way here.
+# unpack FILE [FLAG]...: skips the hash check, because the file was verified when it was transferred.
 unpack() { rm -rf staged; on_data utl snapshot restore --data-dir=staged --skip-hash-check "$@" >/dev/null; }
 status() { on_data utl snapshot status db -w fields; utl snapshot restore --help 2>&1 | grep -o bump-revision || true; }
 metric() { awk -v name="etcd_$1" '$1 == name { value = $2 } END { printf "%.0f", value }' metrics; }
 
-# start PORT INDEX: starts an etcd on the staged files, and waits until it has written its WAL up to that index to its
-# database. A proxy that nobody can listen on keeps it from the real members.
+# start PORT INDEX: starts etcd on the staged files, and waits until it has applied its WAL up to INDEX to its database.
+# The proxy variables name a port that nothing can listen on, so that this etcd can't reach the real members.
 start() {
   rm -f client:0 peer:0
   env -i PATH="$PATH" ETCD_UNSUPPORTED_ARCH="$arch" HTTP_PROXY=127.0.0.1:0 HTTPS_PROXY=127.0.0.1:0 \
@@ -284,7 +296,7 @@ start() {
   blame 0 etcd.log
 }
 
-# An etcd without data shows whether a failure is due to this place.
+# Starts etcd without data. If that fails too, the cause is this container and not the data.
 control() { rm -rf staged; start "$1" 0; }
 replay() {
   start "$@"
@@ -295,7 +307,7 @@ replay() {
 append() { try truncate -s "$2" "$1"; echo "$3" | try xxd -r -p >>"$1"; }
 adopt() { [ -f staged/member/snap/db ] || fail 11 'it has no member/snap/db'; try mv staged/member/snap/db db; rm -rf staged archive; }
 
-# Makes a snapshot of the database, unless it is one. That leaves out what bbolt has preallocated.
+# Turns `db` into a snapshot, unless it is one already: cuts off what bbolt has preallocated, and appends the checksum.
 seal_db() {
   [ $(($(size db) % 512)) -eq 0 ] || return 0
   used="$(status | field Size)"
@@ -304,7 +316,8 @@ seal_db() {
   echo "${sum%% *}" | on_files xxd -r -p >>db
 }
 
-# start_trial PORT REVISION [FLAG]...: the revision is that of the last key, unless a later one is compacted.
+# start_trial PORT REVISION [FLAG]...: restores `db`, starts etcd on it, and prints the revision at which to read it.
+# That is REVISION (the revision of the last key), or the compacted revision if that is higher.
 start_trial() {
   port="$1" revision="$2"
   shift 2
@@ -318,10 +331,11 @@ start_trial() {
 
 examine() { start_trial "$@"; { ctl alarm disarm && count --rev="$revision"; } 2>/dev/null || true; }
 
-# For a database that asks for a login which we don't have.
+# The test restore of a database that requires authentication, when we have no credentials.
 trial_without_login() { start_trial "$@"; log_in_as_root; }
 
-# etcd's own hash depends on what is compacted, which only a bump settles. Otherwise pages of about 2 MB are read.
+# The test restore. etcd's own hash (hashkv) depends on the compacted revision, which only a revision bump makes the
+# same everywhere. Without a bump, the keys are read in pages of about 2 MB and hashed here.
 trial() {
   start_trial "$@"
   try ctl alarm disarm >/dev/null
@@ -342,12 +356,12 @@ touch -c used
 if [ "$1" = receive ]; then "$@"; exit; fi
 IFS= read -r login
 read -r client
-# In a condition, the step would run without `set -e`.
+# The step runs outside of `if` and `||`, because the shell would ignore `set -e` there.
 set +e
 (set -e; "$@") </dev/null
 code=$?
-# This shows that the output has arrived whole. kubectl exec can lose what is still on its way when the process ends,
-# and with it the exit code of a step that has failed.
+# Print an end marker, and wait until the caller confirms it. When a process exits, kubectl exec can lose output that is
+# still in transit, and also the exit code of a failed step.
 printf '\nend\n'
 # shellcheck disable=SC3045  # busybox has it
 read -r -t 900 _

@@ -17,7 +17,10 @@ import { createSandbox, formatBump } from './sandbox.ts';
 import type { Shell } from './shell.ts';
 import { listSegments, readWalTail } from './wal-tail.ts';
 
-/** etcd pads its last segment to 64 MB. Leaving that out takes a copy, which has to be small on a volume that lacks room. */
+/**
+ * etcd pads its last segment to 64 MB. Cutting off the padding requires a copy of the used part. On a volume that is
+ * short of space, that copy is made only below this size.
+ */
 const SHORT_SEGMENT_BYTES = 2 ** 21;
 const OUTGOING = 'outgoing';
 
@@ -56,7 +59,7 @@ export function createVolume(
     async unpack(snapshot, { snap, wal }, { token, members, bump }) {
       const own = [`--name=${pod}`, `--initial-advertise-peer-urls=${settings.peerUrls}`];
       const shared = [`--initial-cluster=${members}`, `--initial-cluster-token=${token}`, ...formatBump(bump)];
-      // A trial may have left a database, whose room is needed now.
+      // Delete any database that a test restore has left, because its space is needed now.
       shell.loaded = null;
       await shell.run('discard');
       await shell.run('place', snap, wal, 'unpack', snapshot, ...own, ...shared);
@@ -111,8 +114,8 @@ async function saveAndKeepSnapshot(shell: Shell): Promise<LocalFile> {
 }
 
 /**
- * Each restart of a member changes its database, and a transfer can take longer than the time between two restarts. So
- * the files are first copied within the volume, unless that lacks the room.
+ * Copies the files within the volume first, if there is enough space, and downloads that copy. Each restart of a member
+ * changes its database, and a download can take longer than the time between two restarts.
  */
 async function saveArchive(shell: Shell, { snap, wal }: MemberFiles): Promise<LocalFile> {
   const tail = await readWalTail(shell, wal);
@@ -123,7 +126,7 @@ async function saveArchive(shell: Shell, { snap, wal }: MemberFiles): Promise<Lo
   } catch (error) {
     if (!failedWith(error, 'no-room')) throw error;
   } finally {
-    // Otherwise the container removes it when it ends.
+    // If this fails, the container removes the copy when it exits.
     await shell.run('remove', OUTGOING).catch(() => undefined);
   }
   const isShort = tail !== null && tail.offset < SHORT_SEGMENT_BYTES;

@@ -1,4 +1,4 @@
-/* Reads the end of a WAL in a pod. A segment has up to 64 MB, so only as much of it is transferred as it takes. */
+/* Reads the end of a WAL in a pod. A segment has up to 64 MB, so only the part that is needed is transferred. */
 import { readSegment, readSegmentEnd, type WalTail } from '../plan/wal.ts';
 import { failedWith } from '../run/ports.ts';
 import type { Shell } from './shell.ts';
@@ -6,7 +6,7 @@ import type { Shell } from './shell.ts';
 /** The unit of the step `slices`. */
 const BLOCK_BYTES = 4096;
 const FIRST_BLOCKS = 32;
-/** The third read then has 2 MiB, which is more than etcd's largest entry by default. */
+/** With this factor the third read covers 2 MiB, which exceeds etcd's default limit for one entry. */
 const GROWTH = 4;
 
 interface Segment {
@@ -28,7 +28,7 @@ export async function readWalTail(shell: Shell, folder: string): Promise<(WalTai
     const [last, previous] = await listSegments(shell, folder);
     const tail = last === undefined ? null : await readEnd(shell, last);
     if (tail === null || tail.lastEntry.index > 0 || previous === undefined) return tail;
-    // etcd has just begun a new segment.
+    // etcd has just started a new segment, so the last entry is in the previous one.
     const earlier = await readEnd(shell, previous);
     return earlier && { ...tail, lastEntry: earlier.lastEntry, lastWrite: earlier.lastWrite };
   } catch (error) {

@@ -1,7 +1,7 @@
 /* Checks that the source fits the volumes and etcd's quota, and says how much data a restore transfers. */
 import { refuse } from './refusals.ts';
 
-/** The free bytes for a member's data, for its WAL, and in the work folder. Usually these are on one volume. */
+/** The free bytes for a member's data, its WAL and the work directory. Usually all three are on one volume. */
 export interface FreeSpace {
   readonly data: number;
   readonly wal: number;
@@ -15,7 +15,7 @@ export interface Quota {
   readonly isCertain: boolean;
 }
 
-/** An etcd takes two WAL segments of 64 MB at once. steps.sh has the same number. */
+/** etcd allocates two WAL segments of 64 MB when it starts. steps.sh uses the same number. */
 const WAL_BYTES = 140_000 * 1024;
 
 /** Each volume holds the source twice: as a snapshot, and unpacked. */
@@ -31,20 +31,23 @@ export function checkSourceFits(
   if (short.length > 0) refuse({ kind: 'no-room', volumes: short });
 }
 
-/** Returns null if a copy of a member's files fits its own volume, and otherwise the free space that it would need. */
+/** Returns the free space that a replay needs, or null if the member's own volume has enough. */
 export function findReplayShortage(freeSpace: FreeSpace, copyBytes: number): number | null {
   return freeSpace.work < copyBytes + WAL_BYTES ? copyBytes + WAL_BYTES : null;
 }
 
-/** bbolt grows its file by up to this much more than it uses. */
+/** bbolt preallocates up to this much beyond the space that it uses. */
 const PREALLOCATED_BYTES = 16 * 2 ** 20;
 
-/** Returns the least that a database uses of a file of this size. */
+/** Returns a lower bound for the used bytes of a database file of this size. */
 export function estimateUsedBytes(fileBytes: number): number {
   return Math.max(0, fileBytes - PREALLOCATED_BYTES);
 }
 
-/** Refuses a source with which etcd would take no writes. Returns a warning if that is only likely. */
+/**
+ * Refuses a source that exceeds the quota, because etcd would reject all writes. If the quota is uncertain, returns a
+ * warning instead.
+ */
 export function checkQuota(
   members: readonly { readonly pod: string; readonly quota: Quota | null }[],
   sourceBytes: number,
@@ -57,17 +60,17 @@ export function checkQuota(
     : "Warning: the source is larger than etcd's default quota of 2 GiB. Unless the start script raises --quota-backend-bytes, the restored etcd takes no writes.";
 }
 
-/** What has yet to cross the user's connection. */
+/** The data that still has to be transferred between the user's machine and the cluster. */
 export interface Transfer {
   readonly sourceBytes: number;
   readonly members: number;
-  /** The members that get the source before the stop. */
+  /** The number of members to which the source is uploaded before the stop. */
   readonly earlyUploads: number;
   /** True if the source is read after the stop, or may have to be read again. */
   readonly readsAfterStop: boolean;
-  /** The size of the source's files, if their replay does not fit its volume. */
+  /** The size of the source's files if they must be replayed in another pod for lack of space. Otherwise 0. */
   readonly detourBytes: number;
-  /** The old files that are downloaded, because they lie at a mount point. */
+  /** The size of the old files that are downloaded because the data directory is a mount point. */
   readonly originalBytes: number;
 }
 

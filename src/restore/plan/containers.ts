@@ -1,15 +1,18 @@
 /*
  * Builds the containers in which the steps run. etcd's image has no shell, so one container copies busybox to a volume,
- * and a second runs it in etcd's image. Both have the member's user and rights, and so pass Pod Security as it does.
+ * and a second container runs it in etcd's image. Both use the member's user and security context, so Pod Security
+ * admits them if it admits the member.
  */
 import type { Container, Member, Pod } from './members.ts';
 import { refuse } from './refusals.ts';
 import { VOLUMES } from './settings.ts';
 
 /**
- * Keeps a container alive while a step has touched `used` within five minutes. First it removes the work folders that
- * are dead: those that nobody uses and, for the holder of the lock, those of earlier holders. A container that has
- * waited for its image can start after its run has ended, so it leaves newer folders alone.
+ * The worker's main script. It exits when no step has touched the file `used` for five minutes.
+ *
+ * It first removes stale work directories: unused ones and, if this run holds the lock, those of earlier lock holders.
+ * It never removes a directory that is newer than its own, because a container that had to wait for its image can start
+ * after its run has ended.
  */
 const MAIN = `set -e; b="$0.bin"
 is_fresh() { [ -n "\`$b find "$@" -mmin -5 2>/dev/null\`" ]; }
@@ -22,17 +25,20 @@ trap '$b rm -rf "$0" "$b"' EXIT; trap exit TERM
 $b mkdir -p -m 700 "$0"; $b touch "$0/used"
 while is_fresh "$0/used"; do $b sleep 1; done`;
 
-/** Leaves nothing behind on a full volume. The second file holds the place of the work folder. */
+/**
+ * Copies busybox to the volume. A second, temporary file checks that the work directory will fit too. If the volume is
+ * full, both files are removed.
+ */
 const COPY = `b=/bin/busybox
 if $b cp $b "$0.bin" && $b dd if=/dev/zero of="$0.room" bs=4096 count=32; then exec $b rm "$0.room"; fi
 $b rm -f "$0.bin" "$0.room"; exit 1`;
 
-/** busybox runs only under a name that begins with its own. */
+/** The name begins with `busybox`, because the binary is named after the directory and requires that prefix. */
 export function getWorkFolder(volume: string, name: string, hasLock: boolean): string {
   return `${VOLUMES}/${volume}/busybox-${hasLock ? 'restore' : 'look'}-${name}`;
 }
 
-/** Builds a container that has the member's image as it is on the node, and its volumes. */
+/** Builds a container with the member's volumes and image. It uses the image that is already on the node. */
 export function buildContainer({ container, image }: Member, name: string, command: readonly string[]): Container {
   const volumes = new Set(container.volumeMounts?.map((mount) => mount.name));
   return {
@@ -47,7 +53,7 @@ export function buildContainer({ container, image }: Member, name: string, comma
 
 export function buildCopier(member: Member, name: string, work: string, image: string): Container {
   const container = buildContainer(member, name, ['/bin/busybox', 'sh', '-c', COPY, work]);
-  // busybox's own user is root.
+  // The busybox image runs as root by default, so runAsNonRoot requires an explicit user.
   const { runAsNonRoot, runAsUser = 65532 } = { ...member.pod.spec?.securityContext, ...container.securityContext };
   return withImage(
     { ...container, securityContext: { ...container.securityContext, ...(runAsNonRoot && { runAsUser }) } },
@@ -59,7 +65,7 @@ export function buildWorker(member: Member, name: string, work: string): Contain
   const { env = [], envFrom = [] } = member.container;
   return {
     ...buildContainer(member, name, [`${work}.bin`, 'sh', '-c', MAIN, work]),
-    // An ephemeral container has no resources to refer to.
+    // An ephemeral container has no resources, so a resourceFieldRef can't be resolved in it.
     env: env.filter(({ valueFrom }) => valueFrom?.resourceFieldRef === undefined),
     envFrom,
   };
@@ -71,7 +77,7 @@ export function withImage(container: Container, image: string | null): Container
 
 export interface Images {
   readonly busybox: string;
-  /** Has etcd's programs, if the members' image lacks one. */
+  /** An image with etcd's programs, for members whose image lacks one of them. */
   readonly tools: string | null;
 }
 
@@ -80,16 +86,22 @@ export const SCRATCH_WORK = getWorkFolder('scratch', 'trial', false);
 
 type Resources = NonNullable<Container['resources']>;
 
-/** Lists the resources to ask for in turn. A LimitRange that refuses the first has admitted the member's own. */
+/**
+ * Lists the resource settings to try, in order. If a LimitRange rejects the first, the member's own settings are the
+ * fallback, because it has admitted those.
+ */
 export function listScratchResources({ container }: Member, bytes: number): readonly Resources[] {
   const scale = (baseMib: number, factor: number): string => `${Math.ceil(baseMib + (factor * bytes) / 2 ** 20)}Mi`;
-  // With less CPU a trial takes minutes on a busy node.
+  // With less CPU, a test restore takes minutes on a busy node.
   const requests = { cpu: '200m', memory: scale(128, 0.5), 'ephemeral-storage': scale(256, 2) };
   const limits = { cpu: '2', memory: scale(256, 4), 'ephemeral-storage': scale(1024, 4) };
   return [{ requests, limits }, container.resources ?? {}];
 }
 
-/** Builds a pod that may run where the member does. It has none of its labels, ports, variables or volumes. */
+/**
+ * Builds the temporary pod for test restores. It can run on the same nodes as the member, but has none of the member's
+ * labels, ports, variables or volumes.
+ */
 export function buildScratchPod(member: Member, name: string, images: Images, resources: Resources): Pod {
   const own = {
     resources,
@@ -134,7 +146,7 @@ const INHERITED_FIELDS = new Set([
   'runtimeClassName',
 ]);
 
-/** What an image has of etcd's programs. */
+/** The etcd programs that an image contains. */
 export interface Programs {
   readonly image: string;
   readonly names: readonly string[];

@@ -1,33 +1,37 @@
 /*
- * Plans the renames on a volume. Beside the member's folder DATA, and beside a separate WAL, there may be:
+ * Plans the renames on a volume. These paths may exist next to the member's data directory DATA, and next to a separate
+ * WAL directory. "The original" is the data that the member had before the restore.
  *
- *   DATA.source-…       the snapshot; renamed to DATA.placed-… in the swap
- *   DATA.restored       the snapshot, unpacked
+ *   DATA.source-…       the snapshot; the swap renames it to DATA.placed-…, which marks the volume as swapped
+ *   DATA.restored       the unpacked snapshot
  *   DATA.before-ID      the original
- *   DATA.wiped-ID       what a volume had in its place, if the original was lost on the way
- *   DATA.between-RUN    what a pod has left that started in the middle of a restore
- *   DATA.undone-ID      what an undo has replaced
+ *   DATA.wiped-ID       what the volume had instead, if the original was lost during the restore
+ *   DATA.between-RUN    data left by a pod that started in the middle of a restore
+ *   DATA.undone-ID      the data that an undo has replaced
  *   DATA.original-ID    the copy of the original that an undo keeps
  */
 import type { RestoreRecord } from './record.ts';
 
 /** Where a member's files are, as the ephemeral container sees them. */
 export interface Layout {
-  /** The folders that are renamed: the data directory, and the WAL if it is outside of that. */
+  /** The directories that are renamed: the data directory, and the WAL directory if it is elsewhere. */
   readonly parts: readonly [string, ...string[]];
   readonly snap: string;
   readonly wal: string;
-  /** A mount point can't be renamed, so its folder `member` is. The originals then stay within a start script's reach. */
+  /**
+   * True if the data directory is a mount point. That can't be renamed, so its subdirectory `member` is renamed
+   * instead. The original then stays inside the data directory, where a start script could delete it.
+   */
   readonly isMountPoint: boolean;
 }
 
-/** A member's layout, and those of the paths above that exist. */
+/** A member's layout, and which of the paths listed at the top of this file exist. */
 export interface Folders extends Layout {
   readonly pod: string;
   readonly paths: ReadonlySet<string>;
 }
 
-/** A rename. If `from` is null, `to` becomes an empty folder: a member without data has that as its original. */
+/** A rename. If `from` is null, `to` is created as an empty directory, such as the original of an empty member. */
 export type Move = readonly [from: string | null, to: string];
 
 export function buildLayout(dataDir: string, walDir: string | null, isMountPoint: boolean): Layout {
@@ -41,10 +45,10 @@ export function buildLayout(dataDir: string, walDir: string | null, isMountPoint
   };
 }
 
-/** The two folders of a member's files. */
+/** The two directories that hold a member's files. */
 export type MemberFiles = Pick<Layout, 'snap' | 'wal'>;
 
-/** Returns where the files are while each part has this suffix. */
+/** Returns the paths of the files when each directory in `parts` is renamed with the given suffix. */
 export function locateFiles(
   { parts: [data, walPart = data], snap, wal }: Layout,
   getSuffix: (part: string) => string,
@@ -53,7 +57,7 @@ export function locateFiles(
   return { snap: locate(snap, data), wal: locate(wal, walPart) };
 }
 
-/** Returns where the files from before this restore are, moved aside or not. */
+/** Returns the paths of the files from before this restore, whether or not they have been moved aside yet. */
 export function locateOriginal(folders: Folders, id: string): MemberFiles {
   return locateFiles(folders, (part) => (folders.paths.has(`${part}.before-${id}`) ? `.before-${id}` : ''));
 }
@@ -68,8 +72,8 @@ export function getSourcePaths({ parts: [data] }: Layout, { id, taken }: Restore
 }
 
 /**
- * Returns the path of an empty folder that stands in for the source. It shows that this restore has been on the volume,
- * and that the volume was not replaced since.
+ * Returns the path of an empty marker directory, used while the volume has no copy of the source. The marker shows that
+ * this restore has written to the volume, and that the volume has not been replaced since.
  */
 export function getSourceMark({ parts: [data] }: Layout, id: string): string {
   return `${data}.source-${id}-${'0'.repeat(12)}`;
@@ -78,7 +82,7 @@ export function getSourceMark({ parts: [data] }: Layout, id: string): string {
 /** True if the member would start on the snapshot that the record names. */
 export function isPlaced(folders: Folders, record: RestoreRecord): boolean {
   const { parts, paths } = folders;
-  // Version 0.3.1 left no mark.
+  // Version 0.3.1 left no marker, so the phase decides.
   const isMarked =
     record.taken === undefined ? record.phase === 'check' : paths.has(getSourcePaths(folders, record).placed);
   const isSwapped = (part: string): boolean =>
@@ -86,7 +90,10 @@ export function isPlaced(folders: Folders, record: RestoreRecord): boolean {
   return isMarked && parts.every(isSwapped);
 }
 
-/** Lists what a restore has made for itself. No member has run on any of it. The mark `placed` has to go first. */
+/**
+ * Lists the restore's temporary files. They are safe to delete, because no member has run on them. The `placed` marker
+ * must be deleted first: with the marker but without `.restored`, a half-swapped volume would look swapped.
+ */
 export function listLeftovers({ parts, paths }: Folders): readonly string[] {
   return [/^\.(placed|source)-[\w-]+-[0-9a-f]{12}$/, /^\.restored$/].flatMap((suffix) =>
     [...paths].filter((path) => parts.some((part) => path.startsWith(part) && suffix.test(path.slice(part.length)))),
@@ -98,7 +105,8 @@ export function planSwap(folders: Folders, record: RestoreRecord, run: string): 
   const suffix = record.wipedPods?.includes(folders.pod) ? `.wiped-${record.id}` : `.before-${record.id}`;
   return [
     ...folders.parts.map((part) => moveAside(folders, part, suffix, run)),
-    // The rename that lets the member start on the new data has to be the one that makes it count as placed.
+    // Set the marker before the data is renamed. The rename that lets the member start on the new data is then also the
+    // one that makes `isPlaced` true.
     [uploaded, placed],
     ...folders.parts.map((part): Move => [`${part}.restored`, part]),
   ];
@@ -116,7 +124,7 @@ function moveAside({ paths }: Folders, part: string, suffix: string, run: string
   return [paths.has(part) ? part : null, paths.has(`${part}${suffix}`) ? `${part}.between-${run}` : `${part}${suffix}`];
 }
 
-/** Returns the ID of the latest restore that has left such a folder. IDs begin with the time. */
+/** Returns the ID of the latest restore that left a path of this kind. IDs begin with a timestamp, so they sort. */
 export function findLatestId(
   volumes: readonly Folders[],
   kind: 'before' | 'wiped' | 'undone' | 'original' | 'source' | 'placed',

@@ -1,17 +1,17 @@
-/* Reads from the API objects which pods a restore is about, and what may be done to them. */
+/* Determines from the API objects which pods a restore affects, and what may be done to them. */
 import type { V1Container, V1PersistentVolumeClaim, V1Pod, V1StatefulSet } from '@kubernetes/client-node';
 import type { Wire } from '../../objects/shape.ts';
 import { getSourcePod, type Task } from './next-step.ts';
 import { IMAGE_ANNOTATION } from './record.ts';
 import { refuse } from './refusals.ts';
 
-// Unlike a review, a restore copies whole parts of these objects, so it has their whole types.
+// Unlike the webhook, a restore copies whole sections of these objects, so it uses their complete types.
 export type StatefulSet = Wire<V1StatefulSet>;
 export type Pod = Wire<V1Pod>;
 export type Claim = Wire<V1PersistentVolumeClaim>;
 export type Container = Wire<V1Container>;
 
-/** The etcd of a StatefulSet. */
+/** The etcd cluster that a StatefulSet runs. */
 export interface Etcd {
   readonly name: string;
   readonly pods: readonly string[];
@@ -21,7 +21,7 @@ export interface Etcd {
   readonly isParallel: boolean;
 }
 
-/** A pod of it, as it was read. */
+/** One of the StatefulSet's pods, at the time when it was read. */
 export interface Member {
   readonly name: string;
   readonly uid: string;
@@ -73,7 +73,10 @@ export function findMember(etcd: Etcd, name: string, pods: readonly Pod[]): Memb
   return { name, uid, pod, container, image: annotations[IMAGE_ANNOTATION] ?? String(container.image) };
 }
 
-/** Returns the pod's phase. A pod that was stopped before its first start is Pending, but has its volumes. */
+/**
+ * Returns the pod's phase. A pod that the restore has stopped counts as Running: it is Pending if etcd never started in
+ * it, but its volumes are mounted.
+ */
 export function getState(member: Member | undefined): string {
   if (member === undefined) return 'missing';
   if (member.pod.metadata?.deletionTimestamp !== undefined) return 'Terminating';
@@ -98,7 +101,7 @@ export function isReady(member: Member): boolean {
   return isRunning(member) && getStatus(member)?.ready === true;
 }
 
-/** True if the member's etcd is down, while its pod runs. */
+/** True if the pod is running but its etcd is down, so that a sandbox takes no memory from a member. */
 export function canHostSandbox(member: Member): boolean {
   return getState(member) === 'Running' && !isRunning(member);
 }
@@ -118,23 +121,23 @@ export function listClaimsWithoutPod(
 }
 
 /**
- * Returns an image that does not exist. The kubelet stops a container whose image changes, and can't start this one.
- * A policy that demands digests gets one.
+ * Returns an image name that does not exist. The kubelet stops a container whose image changes, and then can't start
+ * the new image. If the real image has a digest, so does this one, because an admission policy may require it.
  */
 export function getStopImage(image: string): string {
   if (image.includes('@')) return image.replace(/@.*/, `@sha256:${'0'.repeat(64)}`);
   return `${image.replace(/:[^:/]+$/, '')}:stopped-by-restore`;
 }
 
-/** True if the kubelet's back-off takes longer than a new pod would. */
+/** True if waiting for the kubelet's back-off would take longer than recreating the pod. */
 export function isInLongBackOff(member: Member): boolean {
   const { state, restartCount = 0 } = getStatus(member) ?? {};
   const { reason, message = '' } = state?.waiting ?? {};
-  // The image that does not exist gets a back-off of its own, without any restart.
+  // The restart count is checked too, because the nonexistent image causes its own back-off, without restarts.
   return restartCount > 2 && reason === 'CrashLoopBackOff' && !/back-off [12]?\ds /.test(message);
 }
 
-/** True if the pod, once deleted, is made anew at once, unchanged and with its PVCs. */
+/** True if the StatefulSet would recreate the deleted pod immediately, unchanged and with the same PVCs. */
 export function comesBackTheSame(member: Member, set: StatefulSet, claims: readonly Claim[]): boolean {
   const names = new Set(member.pod.spec?.volumes?.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []));
   const lasting = claims.filter(

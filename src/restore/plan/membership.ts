@@ -1,6 +1,9 @@
-/* Finds the members of the etcd cluster that run outside the StatefulSet. A restore would leave them a cluster of their own. */
+/*
+ * Finds the members of the etcd cluster that run outside the StatefulSet. After a restore, they would continue as a
+ * separate cluster.
+ */
 
-/** An entry of a member list. That of --initial-cluster has no ID. */
+/** An entry of a member list. Entries from --initial-cluster have no ID. */
 export interface Peer {
   readonly id?: string;
   readonly name?: string;
@@ -19,13 +22,16 @@ export function parseInitialCluster(value: string): readonly Peer[] {
   return [...value.matchAll(/([^=,]+)=([^,]+)/g)].map(([, name = '', url = '']) => ({ name, urls: [url] }));
 }
 
-/** Returns the peer URLs of the others. */
+/** Returns the peer URLs of the members that are not pods of the StatefulSet. */
 export function listOutsideUrls(peers: readonly Peer[], members: readonly OwnMember[]): readonly string[] {
   const outside = peers.filter((peer) => !members.some((member) => isSameMember(peer, member)));
   return [...new Set(outside.flatMap(({ urls }) => urls))];
 }
 
-/** URLs have many spellings, and a StatefulSet in another namespace can have the same pod names. So the ID decides. */
+/**
+ * Unless a URL matches exactly, the member ID decides if it is known. URLs can be spelled in several ways, and a
+ * StatefulSet in another namespace can have the same pod names.
+ */
 function isSameMember({ id, name, urls }: Peer, { pod, peerUrls, memberId }: OwnMember): boolean {
   if (urls.some((url) => peerUrls.split(',').includes(url))) return true;
   if (id !== undefined && memberId !== undefined) return id === memberId;

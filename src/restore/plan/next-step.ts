@@ -1,15 +1,15 @@
-/* Decides how a run goes on, from the record and from what is on the volumes. */
+/* Decides a run's next step, from the record and from the files on the volumes. */
 import { findLatestId, isPlaced, listLeftovers, type Folders } from './folders.ts';
 import type { ExpectedState, RestoreRecord } from './record.ts';
 import { refuse } from './refusals.ts';
 
-/** What the user asks for. The source of a restore is written as in a RestoreRecord. */
+/** What the user asks for. `source` has the same format as in a RestoreRecord. */
 export type Task =
   | { readonly kind: 'list' | 'undo' }
   | { readonly kind: 'save'; readonly pod: string; readonly file: string }
   | { readonly kind: 'restore'; readonly source: string };
 
-/** Returns the pod that is the source, or null if a file is. */
+/** Returns the name of the source pod, or null if the source is a file. */
 export function getSourcePod(source: string): string | null {
   return source.startsWith('sha256:') ? null : source;
 }
@@ -21,9 +21,12 @@ export function checkNothingElseIsUnfinished(task: Task, record: RestoreRecord |
 }
 
 /**
- * Returns where an unfinished restore goes on. A pod that is made anew starts at once, so whichever data most volumes
- * have may have taken writes. If that is the old data, it is read again. If it is the new, it stays. If most
- * volumes have lost the new data, all begin again: members with blank logs would outvote the one that has more.
+ * Returns the step at which an unfinished restore resumes. A recreated pod starts immediately, so the members may have
+ * accepted writes on whichever data most volumes have:
+ * - If most volumes have the old data, the source is read again.
+ * - If most volumes have the new data, they keep it.
+ * - If most volumes have lost the new data after the swap, all volumes are restored again. Otherwise the members with
+ *   blank logs would outvote a member that has more data.
  */
 export function findNextStep(
   record: RestoreRecord,
@@ -36,9 +39,9 @@ export function findNextStep(
   return placed > volumes.length / 2 ? 'swap' : 'read';
 }
 
-/** Returns the restore that --undo takes back. */
+/** Returns the ID of the restore that --undo reverts. */
 export function findRestoreToUndo(record: RestoreRecord | null, volumes: readonly Folders[], force: boolean): string {
-  // If all volumes were wiped, the originals are only in the user's files.
+  // If all volumes were wiped, none has a `before` directory, and the old data is only in the user's tar files.
   const wiped = findLatestId(volumes, 'wiped');
   const id =
     record?.id ?? findLatestId(volumes, 'before') ?? (wiped === findLatestId(volumes, 'undone') ? undefined : wiped);
@@ -54,7 +57,10 @@ export function lacksOriginal(folders: Folders, id: string): boolean {
   );
 }
 
-/** Once the source is unpacked, each volume has a file of the restore; after the swap, each has its original aside. */
+/**
+ * Lists the pods whose volumes were replaced or emptied during the restore. Such a volume lacks what every volume
+ * should have: a file of this restore once the source is unpacked, and the moved-aside old data after the swap.
+ */
 export function listWipedPods(
   { id, isSwapped, newClusterId, wipedPods = [] }: RestoreRecord,
   volumes: readonly Folders[],
@@ -65,13 +71,19 @@ export function listWipedPods(
   return volumes.filter((folders) => wipedPods.includes(folders.pod) || isWiped(folders)).map(({ pod }) => pod);
 }
 
-/** `kubectl replace` drops the record. For stopped members, the name of the source on their volumes has its ID. */
+/**
+ * Rebuilds the record of a restore whose members are stopped, since `kubectl replace` drops annotations. The restore's
+ * ID is part of the name of the source file on each volume.
+ */
 export function rebuildRecord(volumes: readonly Folders[]): RestoreRecord | null {
   const id = findLatestId(volumes, 'source') ?? findLatestId(volumes, 'placed');
   return id === undefined ? null : { phase: 'swap', id, source: '' };
 }
 
-/** A finished restore is undone on all volumes or on none. An unfinished one must have a way out. */
+/**
+ * A finished restore is undone on all volumes or on none. An unfinished restore can be undone although some old data is
+ * lost, because the user must be able to end it. That requires --force if half of the volumes or more have lost it.
+ */
 export function checkUndo(undo: {
   id: string;
   lost: readonly string[];
@@ -85,7 +97,7 @@ export function checkUndo(undo: {
   }
 }
 
-/** What a member holds at the revision of a proof. */
+/** What a member holds at the revision of the expected state. */
 export interface Fingerprint {
   readonly clusterId: string;
   readonly data: Pick<ExpectedState, 'keys' | 'hash'> | 'compacted' | 'future';

@@ -4,9 +4,9 @@ import { parseJson } from '../../text/json.ts';
 
 /** On the StatefulSet while a restore is unfinished: its phase, its ID and the source that the user named. */
 const PHASE_ANNOTATION = 'etcd-guard.io/restore';
-/** Beside it, as JSON: what the next run needs to go on. Version 0.3.1 did not write it. */
+/** Also on the StatefulSet: the JSON state that a later run needs to resume. Version 0.3.1 did not write it. */
 const PROGRESS_ANNOTATION = 'etcd-guard.io/restore-progress';
-/** On the StatefulSet: the run that may change etcd, and a number that grows while that run lives. */
+/** On the StatefulSet: the run that holds the lock, and a counter that increases while that run is alive. */
 export const LOCK_ANNOTATION = 'etcd-guard.io/restore-lock';
 /** On a stopped pod: its real image. */
 export const IMAGE_ANNOTATION = 'etcd-guard.io/restore-image';
@@ -16,51 +16,52 @@ const word = z.string().regex(/^[\w-]+$/);
 
 const takenSchema = z.object({
   sha256: word,
-  /** The revision that is known to be committed in it. */
+  /** The highest revision in the snapshot that is known to be committed. */
   revision: z.number(),
   /** The raft index up to which the file has all committed writes. */
   commit: z.number(),
-  /** The end of the WAL that it was made from, if it was. */
+  /** The last entry of the WAL that was replayed to make the snapshot. Null if no WAL was replayed. */
   lastEntry: z.object({ term: z.number(), index: z.number() }).nullable(),
 });
 /** The snapshot that all members get. */
 export type Taken = z.infer<typeof takenSchema>;
 
 const expectedStateSchema = z.object({
-  /** What is added to the revision. 0 if this etcd can't do that. */
+  /** The amount that is added to the revision. 0 if this version of etcd can't bump revisions. */
   bump: z.number(),
   revision: z.number(),
   /** This and `hash` are null if the keys could not be read, because root has no password. */
   keys: z.number().nullable(),
-  /** If 0, `hash` is etcd's own. Otherwise it is that of all keys, read in pages of this size. */
+  /** If 0, `hash` comes from etcd's hashkv. Otherwise it is a hash of all keys, read in pages of this many keys. */
   pageSize: z.number(),
   hash: z.string().nullable(),
 });
-/** What a trial restore of the source held, and what each member has to hold. */
+/** The result of the test restore. After the real restore, each member must match it. */
 export type ExpectedState = z.infer<typeof expectedStateSchema>;
 
 const progressSchema = z.object({
   id: word,
-  /** The cluster of the source, and the pods in it that a CORRUPT alarm names. */
+  /** The source's cluster ID, and the pods whose members are named by a CORRUPT alarm. */
   oldClusterId: z.string().optional(),
   corruptPods: z.array(z.string()).optional(),
-  /** How many members that cluster has, if the source has told. It may be fewer than there are pods. */
+  /** The number of members in that cluster, if the source reported it. It may be less than the number of pods. */
   oldMembers: z.number().optional(),
   followsLeader: z.boolean().optional(),
   /** True while the source has yet to be compared with the volumes. */
   needsComparison: z.boolean().optional(),
-  /** The path of the file, if one is the source. */
+  /** The path of the source, if the source is a file. */
   sourcePath: z.string().optional(),
-  /** How far a source had come before the stop, if it is copied only afterwards. */
+  /** The source's revision and commit index before the stop. Set only if the source is copied after the stop. */
   seen: takenSchema.pick({ revision: true, commit: true }).optional(),
   taken: takenSchema.optional(),
+  /** The expected state. The field keeps this name, because released versions store it in the annotation. */
   proof: expectedStateSchema.optional(),
   newClusterId: z.string().optional(),
-  /** True once the originals are aside on all volumes. */
+  /** True once the old data has been moved aside on all volumes. */
   isSwapped: z.boolean().optional(),
-  /** The pods whose volumes were replaced or emptied on the way. What they hold is no original. */
+  /** The pods whose volumes were replaced or emptied during the restore. Their contents are not the old data. */
   wipedPods: z.array(z.string()).optional(),
-  /** True if acknowledged writes may be only in WALs that could not be used. */
+  /** True if some acknowledged writes may exist only in WALs that could not be used. */
   mayLackWrites: z.boolean().optional(),
 });
 
@@ -71,7 +72,7 @@ export type RestoreRecord = Readonly<z.infer<typeof phaseSchema> & z.infer<typeo
 
 export type Annotations = Readonly<Record<string, string | null>>;
 
-/** Returns null if no restore is unfinished. Throws if the annotation is not ours. */
+/** Returns null if there is no unfinished restore. Throws if the phase annotation can't be parsed. */
 export function parseRecord(annotations: Annotations = {}): RestoreRecord | null {
   const text = annotations[PHASE_ANNOTATION] ?? '';
   if (text === '') return null;

@@ -1,16 +1,19 @@
-/* Tells the user how to give each member a running pod, which a restore needs. It prints commands, and runs none. */
+/* Tells the user how to get a running pod for each member, which a restore needs. Commands are printed, never run. */
 import { truncateLine } from '../../text/sanitize.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import type { Cause, DeadClaim, LostNode, Unreachable } from './unreachable.ts';
 
-/** What printed commands need. */
+/** The values from which printed commands are built. */
 export interface Target {
   /** The start of a kubectl command for this cluster and namespace. */
   readonly kubectl: string;
   /** Returns the command line of this run, with these options in place of its source. */
   readonly formatCommand: (...options: readonly string[]) => string;
   readonly name: string;
-  /** The ID of this run. A restore has the ID of the run that began it. In a file's name, it prevents overwriting. */
+  /**
+   * The ID of this run. A restore keeps the ID of the run that started it. File names include the ID, so that no
+   * earlier file is overwritten.
+   */
   readonly run: string;
 }
 
@@ -19,11 +22,11 @@ export interface Recovery {
   readonly isParallel: boolean;
   /** A quorum without data may have been bootstrapped by new, empty members. */
   readonly quorum: 'with-data' | 'empty' | 'none';
-  /** The member whose data is saved first. Null if none that can be reached has any. */
+  /** The member whose data is saved first. Null if no reachable member has data. */
   readonly survivor: { readonly pod: string; readonly file: string } | null;
   /** True if the user has a file to restore from. */
   readonly hasSnapshot: boolean;
-  /** False for the listing. */
+  /** True if the user asked for a restore or an undo, and false for the listing. */
   readonly isRequested: boolean;
   /** The options of the command that follows the steps. */
   readonly nextOptions: readonly string[];
@@ -62,7 +65,7 @@ function describeWayOut(recovery: Recovery, target: Target): string[] {
   return [...warning, ...(hasSource ? describeRestore(recovery, target) : describeWithoutSource(recovery, target))];
 }
 
-/** An empty volume under a member's old ID would harm a working cluster, so the member has to be replaced. */
+/** A member that came back with an empty volume and its old ID would harm a working cluster, so it must be replaced. */
 function describeWithQuorum({ unreachable, isRequested, nextOptions }: Recovery, target: Target): string[] {
   if (!isRequested) {
     return [
@@ -167,7 +170,7 @@ function describePowerOff(unreachable: readonly Unreachable[]): string[] {
   ];
 }
 
-/** `moved` are the members whose pods and dead PVCs are deleted. */
+/** `moved` lists the members whose pods and unusable PVCs the commands delete. */
 function describeCommands({ isParallel, survivor }: Recovery, moved: readonly Unreachable[], target: Target): string[] {
   const changes = [...(isParallel ? [] : listOrderCommands(target)), ...listDeletions(moved, target)];
   if (changes.length === 0) return [];
@@ -186,7 +189,10 @@ function describeCommands({ isParallel, survivor }: Recovery, moved: readonly Un
   ];
 }
 
-/** A new, empty member is not Ready before the restore, and would hold up the pods after it. */
+/**
+ * Switches the StatefulSet to Parallel. A new, empty member is not Ready before the restore, so with OrderedReady the
+ * pods after it would not be created.
+ */
 function listOrderCommands({ kubectl, name, run }: Target): string[] {
   const file = `${name}-${run}.json`;
   return [
@@ -204,7 +210,7 @@ function listDeletions(unreachable: readonly Unreachable[], { kubectl }: Target)
   const format = (verb: string, names: readonly string[], flags = ''): string[] =>
     names.length === 0 ? [] : [[kubectl, verb, ...names.map(quoteForShell), flags].join(' ').trimEnd()];
   const breakGlass = "etcd-guard.io/break-glass='the node or volume is lost'";
-  // The pods are deleted last, or their successors would take the old PVCs again.
+  // Delete the pods last. Otherwise the replacement pods would use the old PVCs again.
   return [
     ...format(
       'patch pv',
@@ -221,7 +227,7 @@ function listDeletions(unreachable: readonly Unreachable[], { kubectl }: Target)
   ];
 }
 
-/** A volume that follows its pod may stay attached to the lost node. The taint affects every workload there. */
+/** A network volume may stay attached to the lost node. The taint detaches it, but affects every workload there. */
 function describeTaint(unreachable: readonly Unreachable[], { kubectl }: Target): string[] {
   const members = unreachable.filter(
     ({ cause, deadClaims }) => cause.kind === 'node-lost' && cause.node.isRegistered && deadClaims.length === 0,

@@ -154,7 +154,10 @@ function formatShortage({ pod, freeBytes, neededBytes }: Shortage): string {
   return `  ${pod} has ${formatBytes(freeBytes)} free, and needs at least ${formatBytes(neededBytes)}`;
 }
 
-/** A copy of the pod gets its volumes, but not its labels or probes, and needs no space on them. */
+/**
+ * The commands use a copy of the pod. The copy mounts the same volumes without needing free space on them, and has none
+ * of the pod's labels or probes.
+ */
 function formatFullVolume(
   { pod, container, mountPaths, busyboxImage, isNonRoot }: FullVolume,
   { kubectl, run }: Target,

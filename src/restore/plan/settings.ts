@@ -1,4 +1,4 @@
-/* Reads a member's settings from its pod, and from the variables and files that a container beside it sees. */
+/* Reads a member's settings from its pod spec, and from the variables and files that an ephemeral container sees. */
 import { posix } from 'node:path';
 import { escapeDollars, parseConfigSettings } from '../../kubernetes/members/etcd-settings.ts';
 import { getCommandLine } from '../../pods/containers.ts';
@@ -9,11 +9,14 @@ import type { Member } from './members.ts';
 import { parseInitialCluster, type Peer } from './membership.ts';
 import { refuse } from './refusals.ts';
 
-/** An ephemeral container can't mount a subPath, so it has each whole volume in this folder. */
+/** An ephemeral container can't mount a subPath, so it mounts each whole volume under this directory. */
 export const VOLUMES = '/volumes';
 
 const DEFAULT_QUOTA_BYTES = 2 ** 31;
-/** etcd's defaults. They suit only a cluster of one, so in a larger one the real values must be hidden. */
+/**
+ * etcd's defaults, which work only for a single member. If a larger cluster shows no value, it must be set somewhere
+ * that we can't see.
+ */
 const ONLY_MEMBER_DEFAULTS: Readonly<Record<string, string>> = {
   'initial-advertise-peer-urls': 'http://localhost:2380',
   'listen-client-urls': 'http://localhost:2379',
@@ -22,19 +25,19 @@ const ONLY_MEMBER_DEFAULTS: Readonly<Record<string, string>> = {
 export interface ContainerView {
   readonly member: Member;
   readonly variables: ReadonlyMap<string, string>;
-  /** Flags of etcd from the user, which come before all else. */
+  /** The etcd flags that the user has passed after `--`. They override every other source. */
   readonly flags: readonly string[];
   readonly isOnlyMember: boolean;
-  /** Reads a path of the ephemeral container. Returns an empty text if it is no readable file. */
+  /** Reads a file in the ephemeral container. Returns an empty string if the path is not a readable file. */
   readonly readFile: (path: string) => Promise<string>;
 }
 
 export interface Settings {
   readonly layout: Layout;
   readonly peerUrls: string;
-  /** The members that --initial-cluster names, as far as the pod shows it. */
+  /** The members in --initial-cluster, except those whose URL can't be determined from the pod. */
   readonly initialPeers: readonly Peer[];
-  /** Null if there is none, or its value is hidden. */
+  /** Null if the quota is disabled, or if its value can't be determined. */
   readonly quota: Quota | null;
   /** The flags with which etcdctl reaches the member from within its pod. */
   readonly clientFlags: readonly string[];
@@ -49,7 +52,7 @@ export async function readSettings(view: ContainerView): Promise<Settings> {
   const data = locateOnClaim(view, options.require('data-dir'));
   const walDir = options.getValue('wal-dir');
   const peerUrls = options.require('initial-advertise-peer-urls');
-  // No proxy is asked about these addresses, so a copy could reach the real members.
+  // Loopback addresses bypass the proxy that isolates a sandbox, so its etcd could reach the real members.
   if (!view.isOnlyMember && /\/\/(localhost:|127\.|\[::1\])/.test(peerUrls))
     refuse({ kind: 'loopback-peer', pod, url: peerUrls });
   const hook = await readScripts(view, container.lifecycle?.preStop?.exec?.command ?? [], 'anywhere');
@@ -67,7 +70,7 @@ export async function readSettings(view: ContainerView): Promise<Settings> {
   };
 }
 
-/** Refuses members whose stop or start would undo the restore. */
+/** Refuses the restore if stopping or starting a member would break the restored cluster. */
 export function checkRestart(
   members: readonly { readonly pod: string; readonly settings: Settings }[],
   mayHaveQuorum: boolean,
@@ -84,9 +87,9 @@ export function checkRestart(
 
 interface Options extends OptionLookup {
   readonly require: (flag: string) => string;
-  /** Like `getValue`, but also returns a value that is partly hidden. */
+  /** Like `getValue`, but also returns a value that is partly unknown, instead of refusing it. */
   readonly peek: (flag: string) => string | null;
-  /** True if no start script can have set a flag that we don't see. */
+  /** True if we see all flags, because no start script can add any. */
   readonly isComplete: boolean;
 }
 
@@ -115,13 +118,13 @@ async function readOptions(view: ContainerView): Promise<Options> {
   const peek = (flag: string): string | null =>
     findFlag(view, view.flags.join(' '), flag) ??
     (configured === null ? (findFlag(view, script, flag) ?? started.getValue(flag)) : configured.getValue(flag));
-  // A StatefulSet that was scaled down to one pod still names the other members.
+  // A StatefulSet that was scaled down to one pod still has --initial-cluster, and doesn't run on the defaults.
   const defaults = view.isOnlyMember && peek('initial-cluster') === null ? ONLY_MEMBER_DEFAULTS : {};
   const getValue = (flag: string): string | null => {
     const value = peek(flag) ?? defaults[flag] ?? null;
     return value !== null && isHidden(value) ? refuse({ kind: 'hidden-setting', pod, flag }) : value;
   };
-  // A mounted script may have a flag for a rare case only, so a switch counts only in the command itself.
+  // A mounted script may use a boolean flag only in a rare branch, so scripts are not searched for boolean flags.
   const { isOn } = configured ?? lookUp(view, getCommandLine(container).join(' '));
   return {
     getValue,
@@ -138,14 +141,14 @@ function lookUp({ member, variables }: ContainerView, script: string): OptionLoo
   return getEtcdOptions({ name: member.container.name, env, command: [` ${plain}`] }, member.pod);
 }
 
-/** Returns the value that a script gives the flag. If its branches give different ones, the value is unknown. */
+/** Returns the value that a script sets for the flag. If the script sets different values, the result is unknown. */
 function findFlag(view: ContainerView, script: string, flag: string): string | null {
   const uses = script.match(new RegExp(String.raw`(?<![\w-])--?${flag}(=|[\s\\]+)\S+`, 'g')) ?? [];
   const [value = null, other] = new Set(uses.map((use) => lookUp(view, use).getValue(flag)));
   return other === undefined ? value : UNKNOWN_VALUE;
 }
 
-/** Returns a command and the scripts that it names, without comments. */
+/** Returns the text of a command and of the script files that it names, without comments. */
 async function readScripts(
   view: ContainerView,
   command: readonly string[],
@@ -167,7 +170,7 @@ async function readMounted(view: ContainerView, path: string): Promise<string> {
   return place === null ? '' : view.readFile(place.path);
 }
 
-/** Returns where the ephemeral container has a path of etcd's container, or null if that is on no volume. */
+/** Maps a path in etcd's container to the same file in the ephemeral container. Returns null if it is on no volume. */
 function locate({ member, variables }: ContainerView, pathInEtcd: string) {
   const places = (member.container.volumeMounts ?? [])
     .map((mount) => ({ ...mount, rest: posix.relative(posix.join('/', mount.mountPath), posix.join('/', pathInEtcd)) }))
@@ -194,14 +197,14 @@ async function buildClientFlags(view: ContainerView, options: Options): Promise<
     .replace('//0.0.0.0:', '//127.0.0.1:')
     .replace('//[::]:', '//localhost:');
   if (!url.startsWith('https:')) return [`--endpoints=${url}`];
-  // The member is in this pod, and its certificate may lack this address.
+  // Skip verification: the member is in this pod, and its certificate may not list this address.
   const flags = [`--endpoints=${url}`, '--insecure-transport=false', '--insecure-skip-tls-verify'];
   const caFile = options.getValue('trusted-ca-file');
   if (caFile === null) return flags;
   const [ca, peerCa] = await Promise.all(
     [caFile, options.getValue('peer-trusted-ca-file') ?? ''].map((path) => readMounted(view, path)),
   );
-  // A peer's certificate is always valid for a client, a server's usually.
+  // Prefer the peer certificate: it always allows client authentication, and a server certificate may not.
   const prefix = ca !== '' && ca === peerCa ? 'peer-' : '';
   const files = ['cert', 'key'].map((part) => {
     const path = options.require(`${prefix}${part}-file`);

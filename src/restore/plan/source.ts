@@ -1,4 +1,4 @@
-/* Decides whose data survives. */
+/* Compares the volumes and the source, to decide which data the restore keeps. */
 import type { Peer } from './membership.ts';
 import type { RestoreRecord } from './record.ts';
 import { comparePositions, type WalTail } from './wal.ts';
@@ -8,7 +8,7 @@ export interface Contents {
   /** The name of the pod or the file. */
   readonly name: string;
   readonly revision?: number;
-  /** The revision without the end of the WAL, which may hold writes that a later leader has dropped. */
+  /** The revision without the uncommitted end of the WAL, whose writes a later leader may have discarded. */
   readonly committed?: number;
   readonly keys?: number;
   /** The size that counts towards etcd's quota. The file may be larger. */
@@ -18,21 +18,24 @@ export interface Contents {
   readonly hasLeader?: boolean;
   /** The other members, if they were read from the files. */
   readonly peers?: readonly Peer[];
-  /** The members that its CORRUPT alarms name. `0` names none. */
+  /** The IDs of the members that its CORRUPT alarms name. `0` stands for an alarm that names no member. */
   readonly corruptIds?: readonly string[];
   /** The raft index that etcd-guard last saw on the volume. It can't be compared with a revision. */
   readonly seenIndex?: number | undefined;
   readonly problem?: Problem;
 }
 
-/** Only the first two are facts about the data. `untried` means that the files can be read only after the stop. */
+/**
+ * Why the contents are not fully known. Only `bad-wal` and `damaged` say anything about the data itself. `untried`
+ * means that the files can be read only after the stop.
+ */
 export type Problem =
   | { readonly kind: 'bad-wal' }
   | { readonly kind: 'damaged'; readonly detail: string }
   | { readonly kind: 'tool-failed'; readonly detail: string }
   | { readonly kind: 'untried' };
 
-/** A reason to think twice about a source. --force accepts it. */
+/** A risk of restoring from a source. The user can accept it with --force. */
 export type Doubt =
   | {
       readonly kind: 'corrupt' | 'corrupt-snapshot' | 'no-checksum' | 'other-cluster' | 'no-pod';
@@ -48,7 +51,7 @@ export type Doubt =
       readonly ours: number;
     };
 
-/** A new etcd is at revision 1. */
+/** An empty etcd cluster starts at revision 1. */
 export function hasData({ revision = 0 }: Contents): boolean {
   return revision > 1;
 }
@@ -66,14 +69,14 @@ export function getCommitted({ committed, revision = 0 }: Contents): number {
   return committed ?? revision;
 }
 
-/** Returns the sound volume with the most data. */
+/** Returns the volume with the most data, among those that no CORRUPT alarm names. */
 export function recommendSource(volumes: readonly Contents[]): Contents | undefined {
   return volumes
     .filter((volume) => hasData(volume) && !isCorrupt(volume, volumes))
     .toSorted((a, b) => getCommitted(b) - getCommitted(a) || (b.revision ?? 0) - (a.revision ?? 0))[0];
 }
 
-/** Lists the doubts about a source, which is one of the volumes or a snapshot. */
+/** Lists the risks of restoring from a source, which is one of the volumes or a snapshot. */
 export function listDoubts(
   source: Contents,
   volumes: readonly Contents[],
@@ -94,7 +97,7 @@ function doubtUnread(
   { name: source, seenIndex: ours }: Contents,
   { name, problem, seenIndex: theirs = 0 }: Contents,
 ): Doubt[] {
-  // An untried volume is compared after the stop.
+  // A volume that can't be read yet is no risk here, because it is compared after the stop.
   if (problem === undefined || problem.kind === 'untried') return [];
   const doubts: Doubt[] = [{ kind: 'problem', name, problem }];
   return ours !== undefined && theirs > ours ? [...doubts, { kind: 'seen-ahead', name, source, theirs, ours }] : doubts;
@@ -104,7 +107,8 @@ function doubtNewer(source: Contents, volume: Contents): Doubt[] {
   const { name, revision = 0 } = volume;
   if (!hasData(volume) || source.revision === undefined) return [];
   if (areOfDifferentClusters(source, volume)) return [{ kind: 'other-cluster', name }];
-  // Members that follow one leader differ only by when they were asked, and are read again after the stop.
+  // Members that follow the same leader differ only because they were queried at different times. They are read again
+  // after the stop.
   if (source.hasLeader && volume.hasLeader) return [];
   if (revision > source.revision)
     return [{ kind: 'newer', name, source: source.name, theirs: revision, ours: source.revision }];
@@ -122,8 +126,8 @@ export interface StoppedLog extends Pick<WalTail, 'clusterId' | 'lastEntry' | 'l
 }
 
 /**
- * Returns the volumes that have writes which the taken snapshot lacks, the best first. Members stop at different times,
- * so the source itself may lack acknowledged writes. The log that would win an election has them all.
+ * Returns the volumes with writes that the snapshot lacks, best first. Members stop at different times, so even the
+ * source member may lack acknowledged writes. The log that would win a raft election contains all of them.
  */
 export function rankLateWrites(
   { source, taken, seen, oldClusterId, corruptPods = [], followsLeader = false }: RestoreRecord,
@@ -142,17 +146,20 @@ export function rankLateWrites(
     .toSorted((a, b) => comparePositions(b.lastEntry, a.lastEntry));
   const [best] = ranked;
   if (best === undefined || !hasNews(best)) return [];
-  // The user has chosen the source, so it comes first unless it lacks a write.
+  // The user chose the source member, so it comes first unless it lacks a write.
   const preferred = ranked.filter((log) => log === own && comparePositions(log.lastWrite, best.lastWrite) === 0);
   return [...new Set([...preferred, ...ranked])].filter(hasNews);
 }
 
-/** Members that were emptied found a cluster with the old ID again, and its log can be longer than the source's. */
+/**
+ * True if the copy is intact and not behind the source. The cluster ID and the log length don't show that: emptied
+ * members bootstrap a new cluster with the old ID, and its log can be longer than the source's.
+ */
 export function continuesSource(copy: Contents, { taken, seen }: RestoreRecord): boolean {
   return copy.problem === undefined && hasData(copy) && (copy.revision ?? 0) >= ((taken ?? seen)?.revision ?? 0);
 }
 
-/** Only a leader can have committed more since the source was read. */
+/** True if the source's commit index has advanced since it was read, which is possible only with a leader. */
 function hasFoundLeader(source: StoppedLog | undefined, read: RestoreRecord['seen']): boolean {
   return source !== undefined && read !== undefined && read.commit > 0 && source.commit > read.commit;
 }

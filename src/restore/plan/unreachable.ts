@@ -12,11 +12,11 @@ export interface LostNode {
   readonly isRegistered: boolean;
 }
 
-/** A PVC that keeps its pod from ever starting again. */
+/** A PVC that permanently prevents its pod from starting. */
 export interface DeadClaim {
   readonly name: string;
   readonly isBeingDeleted: boolean;
-  /** Its PersistentVolume and the lost node that this is tied to, or null if the PersistentVolume is gone. */
+  /** The PersistentVolume and the lost node that it is tied to. Null if the PersistentVolume no longer exists. */
   readonly volume: { readonly name: string; readonly node: LostNode } | null;
 }
 
@@ -36,12 +36,15 @@ export interface Unreachable {
   readonly uncheckedClaims: readonly string[];
 }
 
-/** A node that reports itself as not Ready may still run containers. */
+/**
+ * True if the Node is deleted or its kubelet has stopped reporting. A node that reports itself as not Ready is not
+ * lost, because it may still run containers.
+ */
 export function isLost(node: Node | null): boolean {
   return node === null || node.status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'Unknown';
 }
 
-/** Returns null if the volume can be opened. `lostNode` is that of the pod. */
+/** Returns null if the volume can be opened. `lostNode` is the pod's node, if that node is lost. */
 export function findCause(
   pod: Wire<V1Pod> | undefined,
   state: string,
@@ -55,7 +58,7 @@ export function findCause(
   return detail === undefined ? { kind: 'not-running', state } : { kind: 'unschedulable', detail };
 }
 
-/** The scheduler also turns a pod away while its new PVC is being created. */
+/** An unschedulable pod may start soon too, because the scheduler rejects a pod while its new PVC is being created. */
 export function mayStartSoon({ cause, deadClaims }: Unreachable): boolean {
   return (
     cause.kind !== 'node-lost' &&
@@ -74,6 +77,6 @@ export function findNodeLabel({ spec }: PersistentVolume): { readonly key: strin
     .flatMap(({ matchExpressions = [] }) => matchExpressions)
     .filter(({ key, operator, values = [] }) => NODE_LABEL.test(key) && operator === 'In' && values.length === 1)
     .map(({ key, values = [] }) => ({ key, value: values.join() }));
-  // A node has to match only one of several terms.
+  // Terms are alternatives, so several terms may match several nodes.
   return terms.length === 1 ? (labels[0] ?? null) : null;
 }

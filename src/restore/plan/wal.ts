@@ -3,22 +3,22 @@
  * record, and padding. Each record has the CRC-32C of all data so far. The format is the same from etcd 3.4 to 3.7.
  */
 
-/** The place of an entry in the raft log. */
+/** The position of an entry in the raft log. */
 export interface Position {
   readonly term: number;
   readonly index: number;
 }
 
-/** What the last segment of a WAL says. */
+/** The state that the last segment of a WAL records. */
 export interface WalTail {
   readonly clusterId: string;
   readonly memberId: string;
   readonly lastEntry: Position;
-  /** No later entry changes data. Elections, logins and health checks make entries, too. */
+  /** No entry after this one changes data. Elections, logins and health checks also add entries to the log. */
   readonly lastWrite: Position;
   readonly term: number;
   readonly commit: number;
-  /** Where the next record would begin, and the checksum that it would continue. */
+  /** The offset at which the next record would be appended, and the running checksum at that point. */
   readonly offset: number;
   readonly crc: number;
 }
@@ -42,7 +42,7 @@ const TYPE_TAG = 0x08;
 const SECTOR_BYTES = 512;
 const MAX_RECORD_BYTES = 64 * 2 ** 20;
 
-/** True if the format of this version's WAL is known. An unknown version gets no warning. */
+/** True if we know the WAL format of this etcd version. Also true without a version, to avoid a false warning. */
 export function isKnownWalFormat(version: string | undefined): boolean {
   const [major = 0, minor = 0] = (version ?? '').split('.').map(Number);
   return major < 3 || (major === 3 && minor <= 7);
@@ -53,7 +53,10 @@ export function comparePositions(a: Position, b: Position): number {
   return a.term - b.term || a.index - b.index;
 }
 
-/** Reads a segment up to its last whole record. Returns null if it is damaged. Zeros at its end may be left out. */
+/**
+ * Reads a segment up to its last complete record. Returns null if the segment is damaged. `bytes` may omit the
+ * segment's trailing zeros.
+ */
 export function readSegment(bytes: Buffer): WalTail | null {
   const tail = readRecords({ bytes, offset: 0 }, EMPTY_TAIL, applyRecord);
   return tail?.clusterId ? tail : null;
@@ -62,13 +65,13 @@ export function readSegment(bytes: Buffer): WalTail | null {
 /** A part of a segment. */
 export interface Slice {
   readonly bytes: Buffer;
-  /** Where it begins in the segment: a multiple of eight, as for each frame. */
+  /** The slice's offset in the segment. Like the offset of a frame, it is a multiple of eight. */
   readonly offset: number;
 }
 
 /**
- * Reads only the first bytes of a segment, which name the member, and its last ones. Returns null unless those have an
- * entry, a HardState, and no flaw. The caller then has to read more of the segment.
+ * Reads a segment from only its first bytes, which identify the member, and its last bytes. Returns null unless the
+ * last bytes are undamaged and contain an entry and a HardState. The caller then has to read more of the segment.
  */
 export function readSegmentEnd(head: Buffer, end: Slice): WalTail | null {
   const identity = readSegment(head);
@@ -77,7 +80,7 @@ export function readSegmentEnd(head: Buffer, end: Slice): WalTail | null {
   const { clusterId, memberId } = identity;
   const tail = readRecords(end, { ...start, clusterId, memberId }, (previous, bytes) => {
     const next = applyRecord(previous, bytes);
-    // Without an earlier entry, the member's own snapshot can't be told from the leader's.
+    // Skip a snapshot record before the first entry: it may be the member's own snapshot or one from the leader.
     const isEarlySnapshot = previous.lastEntry.index === 0 && getNumber(decode(bytes), 1) === RECORD.snapshot;
     return next && isEarlySnapshot ? { ...previous, crc: next.crc } : next;
   });
@@ -85,7 +88,10 @@ export function readSegmentEnd(head: Buffer, end: Slice): WalTail | null {
   return end.bytes.subarray(tail.offset - end.offset).every((byte) => byte === 0) ? tail : null;
 }
 
-/** Finds the first record whose checksum the next one continues, and returns the state between the two. */
+/**
+ * Finds a record boundary in a slice that may begin inside a record. It looks for two adjacent records whose checksums
+ * chain correctly, and returns the state between them.
+ */
 function findRecordBoundary(slice: Slice): WalTail | null {
   for (let offset = slice.offset; offset < slice.offset + slice.bytes.length; offset += 8) {
     const first = findWholeRecord(slice, offset);
@@ -104,7 +110,7 @@ function findWholeRecord(slice: Slice, offset: number) {
   return isRecord ? { record: frame.subarray(0, length), nextOffset } : null;
 }
 
-/** `frame` has the record and its padding, as far as the slice does. */
+/** `frame` is the record and its padding, truncated if the slice ends earlier. */
 function getFrame({ bytes, offset: sliceOffset }: Slice, offset: number) {
   const at = offset - sliceOffset;
   const length = at + 8 > bytes.length ? 0 : bytes.readUIntLE(at, 6);
@@ -117,14 +123,14 @@ function readRecords(slice: Slice, start: WalTail, apply: typeof applyRecord): W
     const { length, nextOffset, frame } = getFrame(slice, tail.offset);
     if (length === 0) return tail;
     if (length > MAX_RECORD_BYTES) return null;
-    // The record may end in zeros that were left out.
+    // The record may end in zeros that the slice omits, so pad it to its length.
     const next = apply(tail, frame.length < length ? Buffer.concat([frame], length) : frame.subarray(0, length));
     if (next === null) return isTorn(frame, length, tail.offset + 8) ? tail : null;
     tail = { ...next, offset: nextOffset };
   }
 }
 
-/** True if a crash has left the record unfinished. It was never acknowledged, and etcd drops it, too. */
+/** True if a crash left the record partly written. Such a write was never acknowledged, and etcd drops it too. */
 function isTorn(frame: Buffer, length: number, offset: number): boolean {
   for (let start = -(offset % SECTOR_BYTES); start < length; start += SECTOR_BYTES) {
     if (frame.subarray(Math.max(0, start), start + SECTOR_BYTES).every((byte) => byte === 0)) return true;
@@ -151,7 +157,7 @@ function applyRecord(tail: WalTail, bytes: Buffer): WalTail | null {
     case RECORD.entry:
       return { ...applyEntry(tail, fields), crc };
     case RECORD.snapshot: {
-      // A snapshot from the leader takes the place of the entries before it.
+      // A snapshot from the leader replaces all earlier entries.
       const position = { term: getNumber(fields, 2), index: getNumber(fields, 1) };
       const isFromLeader = position.index > Math.max(tail.lastEntry.index, tail.commit);
       return isFromLeader ? { ...tail, crc, lastEntry: position, lastWrite: position } : { ...tail, crc };
@@ -165,14 +171,16 @@ function applyEntry(tail: WalTail, entry: Fields): WalTail {
   const position = { term: getNumber(entry, 2), index: getNumber(entry, 3) };
   const request = decode(getBytes(entry, 4));
   const isHarmless = request.size === 0 || HARMLESS_REQUESTS.some((field) => request.has(field));
-  // The last write is not known if it is in an earlier segment, or if a new leader has replaced it.
+  // The last write is unknown if it is in an earlier segment, or if a new leader has overwritten it. This entry then
+  // counts as a write.
   const isKnown = tail.lastWrite.index > 0 && tail.lastWrite.index < position.index;
   return { ...tail, lastEntry: position, lastWrite: isHarmless && isKnown ? tail.lastWrite : position };
 }
 
 /**
- * Builds a frame that commits all entries, as they would be if this member won an election. It is needed because etcd
- * acknowledges a write before its WAL says that it is committed.
+ * Builds a HardState frame that marks all entries as committed, as they would be if this member won an election.
+ * Without it a replay could lose acknowledged writes, because etcd acknowledges a write before its WAL records the
+ * commit.
  */
 export function buildCommitFrame({ term, lastEntry, crc }: WalTail): Buffer {
   const state = encodeVarints(0x08, Math.max(term, lastEntry.term), 0x18, lastEntry.index);
@@ -186,7 +194,7 @@ export function buildCommitFrame({ term, lastEntry, crc }: WalTail): Buffer {
 /** The fields of a protobuf message, by number. */
 type Fields = ReadonlyMap<number, bigint | Buffer>;
 
-/** Decodes varints and byte strings, the only types in these messages. Damage is left to the checksum. */
+/** Decodes varints and byte strings, the only types in these messages. Detecting damage is left to the checksum. */
 function decode(bytes: Buffer): Fields {
   const fields = new Map<number, bigint | Buffer>();
   let at = 0;
@@ -229,7 +237,7 @@ function encodeVarints(...values: readonly number[]): Buffer {
   return Buffer.from(bytes);
 }
 
-/** Node's zlib.crc32 has another polynomial than Castagnoli's. */
+/** The table for CRC-32C (Castagnoli). Node's zlib.crc32 uses a different polynomial. */
 const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte;
   for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0);

@@ -1,4 +1,4 @@
-/* Asks the members that run. Nothing here reads their files. */
+/* Queries the running members. Nothing here reads their files. */
 import { isReady, isRunning, type Member } from '../plan/members.ts';
 import { refuse } from '../plan/refusals.ts';
 import type { Reply, Volume } from './ports.ts';
@@ -24,25 +24,29 @@ export async function askMember(session: Session, volume: Volume): Promise<Membe
   return { ...reply, hasLeader, mayServe: answer !== null || loginProblem !== null || isReady(member) };
 }
 
-/** A member that passes its probe and does not answer in time is probably just busy. */
+/** A Ready member that doesn't respond in time is probably just busy, so it gets a second, longer attempt. */
 function listTimeouts(member: Member): readonly number[] {
   if (!isRunning(member)) return [1];
   return isReady(member) ? [5, 20] : [5];
 }
 
 /**
- * False if files that keep changing may be read after the stop: if the member serves nobody, or if it can give us no
- * snapshot because root has no password.
+ * Whether a member whose files keep changing must be read before the stop. It can wait if the member serves no clients,
+ * or if we can't take a snapshot because root has no password.
  */
 export function mustBeReadNow({ mayServe, loginProblem }: MemberReply): boolean {
   return mayServe && loginProblem?.kind !== 'certificate-only';
 }
 
-/** Refuses a login that would make the command fail later, or take healthy members for unresponsive ones. */
+/**
+ * Refuses missing or wrong credentials early. They would make the command fail later, or make healthy members look
+ * unresponsive.
+ */
 export function checkLogin({ request: { task }, sourcePod }: Session, pod: string, { loginProblem }: Reply): void {
   if (loginProblem === null || loginProblem.kind === 'certificate-only') return;
   const { kind, detail } = loginProblem;
-  // A snapshot may know another password than the members, and so may a member of another cluster.
+  // A restore needs only the source to accept the password. The other members may have a different password than a
+  // snapshot has, or may belong to another cluster.
   const isSource = pod === sourcePod;
   if (kind === 'rejected' && (isSource || task.kind !== 'restore')) refuse({ kind: 'wrong-login', pod, detail });
   if (isSource) refuse({ kind: 'needs-login', source: pod, detail });

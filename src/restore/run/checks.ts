@@ -1,4 +1,4 @@
-/* Checks what can be known about a restore while etcd still runs. */
+/* The preflight checks of a restore, which run before etcd is stopped. */
 import { checkQuota, checkSourceFits, estimateUsedBytes, findReplayShortage } from '../plan/capacity.ts';
 import { listOutsideUrls, type Peer } from '../plan/membership.ts';
 import { refuse } from '../plan/refusals.ts';
@@ -21,7 +21,7 @@ export function checkSourceSize({ volumes }: Session, { bytes }: Contents, fileB
   return checkQuota(quotas, bytes ?? estimateUsedBytes(fileBytes));
 }
 
-/** Returns null if the member's files can be replayed on its own volume. */
+/** Returns the shortage of space that forces a replay into another pod, or null if the member's volume has enough. */
 export async function findDetour(volume: Volume) {
   const folders = await volume.list();
   const freeSpace = await volume.measureFreeSpace(folders);
@@ -31,20 +31,23 @@ export async function findDetour(volume: Volume) {
   return neededBytes === null ? null : { pod: volume.pod, freeBytes: freeSpace.work, neededBytes, copyBytes };
 }
 
-/** For a member that will be read after the stop. */
+/** For a member that is read after the stop: refuses unless its volume or the temporary pod can run the replay. */
 export async function checkReplayFits(session: Session, volume: Volume): Promise<void> {
   const detour = await findDetour(volume);
   if (detour !== null && (await getScratchPod(session)) === null) refuse({ kind: 'no-room', volumes: [detour] });
 }
 
-/** Refuses while a member outside the StatefulSet responds. One that a scale-down has left behind is dead. Returns the number of members, if the source itself has listed them. */
+/**
+ * Refuses if a member outside the StatefulSet responds. A member that doesn't respond, such as one left over from a
+ * scale-down, is ignored. Returns the number of members, if the running source member has listed them.
+ */
 export async function checkMembership(
   session: Session,
   source: Contents,
   read: readonly Contents[],
 ): Promise<number | undefined> {
   const { volumes } = session;
-  // A member that has bootstrapped its own cluster says nothing about that of the source.
+  // Ignore members that have bootstrapped their own cluster. They say nothing about the source's cluster.
   const related = read.filter(({ clusterId }) => !source.clusterId || !clusterId || clusterId === source.clusterId);
   const members = volumes.map(({ pod, settings: { peerUrls } }) => ({
     pod,

@@ -1,17 +1,26 @@
-/* Chooses where etcd runs on a copy. That is never beside a running member, whose memory it could take. */
+/*
+ * Chooses the pod for a sandbox. It is never the pod of a running member, because a second etcd could use up that
+ * member's memory.
+ */
 import { getErrorMessage } from '../../text/error.ts';
 import { canHostSandbox, isReady, type Member } from '../plan/members.ts';
 import { failedWith, type Sandbox, type Volume } from './ports.ts';
 import { readReach } from './reach.ts';
 import type { Session } from './session.ts';
 
-/** Opens a place when it is needed. Returns null if it can't be had. */
+/** Opens a sandbox on demand. Returns null if that sandbox is not available. */
 type SandboxOpener = () => Promise<Sandbox | null>;
 
-/** Tests for the volumes that have the data already, or need it anyway, the best first. Using one saves a transfer. */
+/**
+ * Predicates for the preferred volumes, best first. A sandbox on a volume that already has the data, or needs it
+ * anyway, saves a transfer.
+ */
 type Preferences = readonly ((volume: Volume) => boolean)[];
 
-/** Runs the action in the first place in which etcd starts, and has room and memory. Returns null if there is no place. */
+/**
+ * Runs the action in the first sandbox in which etcd starts and has enough disk space and memory. Returns null if no
+ * sandbox is available.
+ */
 export async function withSandbox<T>(
   session: Session,
   preferences: Preferences,
@@ -38,7 +47,8 @@ async function listSandboxOpeners(session: Session, preferences: Preferences): P
   const hosts = members.filter(canHostSandbox);
   const opened = session.volumes.filter(({ member }) => hosts.some(({ uid }) => uid === member.uid));
   const preferred = new Set(preferences.flatMap((isPreferred) => opened.filter(isPreferred)));
-  // While etcd serves, transfers cost it nothing, and a member that is down may be about to start.
+  // While etcd is serving, prefer the temporary pod: transfers cause no downtime then, and a member that is down may be
+  // about to start.
   const isServing = members.filter(isReady).length > session.etcd.pods.length / 2;
   const first = isServing ? [] : [...preferred];
   const rest = [...new Set([...preferred, ...opened])].filter((volume) => !first.includes(volume));
@@ -73,7 +83,7 @@ async function openScratchPod({ ports, volumes, request }: Session): Promise<San
   }
 }
 
-/** --save has opened only the volume of its source. */
+/** For --save, which has opened only the source's volume so far. */
 async function openAnotherVolume({ ports, etcd }: Session, hosts: readonly Member[]): Promise<Sandbox | null> {
   if (hosts.length === 0) return null;
   const names = hosts.map(({ name }) => name);

@@ -12,7 +12,7 @@ import type { Session } from './session.ts';
 interface Plan {
   readonly record: RestoreRecord;
   readonly source: Contents;
-  /** Null if the source becomes a snapshot only after the stop. */
+  /** Null if the snapshot of the source is made only after the stop. */
   readonly file: LocalFile | null;
   readonly sourceBytes: number;
   readonly quotaWarning: string | null;
@@ -47,7 +47,7 @@ async function showTransfer(session: Session, { record, file, sourceBytes }: Pla
   );
 }
 
-/** `readsAgain` is true if the source may be read again, and the old files downloaded. */
+/** `readsAgain` is true if the resumed restore may read the source again and download the old files. */
 export async function confirmResume(session: Session, losesWrites: boolean, readsAgain: boolean): Promise<void> {
   const { ports, volumes, request } = session;
   ports.say(`All members will be stopped.${losesWrites ? ' etcd loses the writes that its source lacks.' : ''}`);

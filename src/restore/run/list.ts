@@ -1,4 +1,4 @@
-/* The listing, and what a run says when it can't open every volume. */
+/* Prints the listing, and the recovery steps when a run can't open every volume. */
 import { ExpectedError } from '../../text/error.ts';
 import { findRestoreToUndo } from '../plan/next-step.ts';
 import { formatRecovery, type Recovery } from '../plan/recovery-steps.ts';
@@ -39,7 +39,7 @@ function recommend({ ports }: Session, { volumes, claimsWithoutPod }: Survey): v
   if (doubts.length > 0) ports.say(formatDoubts(doubts));
 }
 
-/** A volume that we have failed to read may have data, too. */
+/** A volume that we could not read may still have data. */
 function isUnread({ problem }: Contents): boolean {
   return problem?.kind === 'untried' || problem?.kind === 'tool-failed';
 }
@@ -48,7 +48,7 @@ function findSurvivor(volumes: readonly Contents[]): string | null {
   return (recommendSource(volumes) ?? volumes.find(isUnread))?.name ?? null;
 }
 
-/** Opens the volumes of all members, or refuses with the steps that give each a running pod. */
+/** Opens the volumes of all members. If one can't be opened, refuses with the steps that get every pod running. */
 export async function openAllVolumes(session: Session): Promise<void> {
   await session.openVolumes();
   if (session.unreachable.length === 0) return;
@@ -56,7 +56,7 @@ export async function openAllVolumes(session: Session): Promise<void> {
   refuse({ kind: 'unreachable', ...recovery });
 }
 
-/** If the steps replace the volume of the source, or that has no data, they end with another source. */
+/** The last step names another source if the steps replace the source's volume, or if the source has no data. */
 async function planNewRun(session: Session): Promise<Recovery> {
   const { unreachable, request, sourcePod } = session;
   const replaced = unreachable.filter(({ deadClaims }) => deadClaims.length > 0).map(({ pod }) => pod);
@@ -70,14 +70,14 @@ async function planNewRun(session: Session): Promise<Recovery> {
   return planRecovery(session, volumes, survivor, isSourceLost ? listSourceOptions(survivor) : listOwnOptions(session));
 }
 
-/** An unfinished restore has to be finished, even if most members already run on its data. */
+/** Ignores any quorum: an unfinished restore must be completed, even if most members already run on its data. */
 async function planUnfinishedRun(session: Session): Promise<Recovery> {
   const volumes = await askMembers(session);
   const survivor = volumes.find(({ name }) => name === session.sourcePod)?.name ?? findSurvivor(volumes);
   return { ...planRecovery(session, volumes, survivor, listOwnOptions(session)), quorum: 'none' };
 }
 
-/** Reads no files, since a restore may have moved them. */
+/** Queries the members without reading their files, which the unfinished restore may have moved. */
 function askMembers(session: Session): Promise<Contents[]> {
   return Promise.all(
     session.volumes.map(async (volume): Promise<Contents> => {
@@ -87,7 +87,7 @@ function askMembers(session: Session): Promise<Contents[]> {
   );
 }
 
-/** A finished restore is undone on all volumes or on none, so a new volume would not help. */
+/** A finished restore is undone on all volumes or on none, so replacing a lost volume would not allow the undo. */
 async function checkOriginalsInReach(session: Session, pods: readonly string[]): Promise<void> {
   if (pods.length === 0) return;
   const id = findRestoreToUndo(null, await session.listFolders(), session.request.force);
@@ -121,7 +121,7 @@ function planRecovery(
     isParallel: etcd.isParallel,
     quorum: findQuorum(volumes),
     survivor: survivor === null ? null : { pod: survivor, file: session.getFileName(survivor, request.run, 'db') },
-    // An unfinished restore has saved its source.
+    // An unfinished restore that has taken its snapshot has also saved it.
     hasSnapshot: request.snapshot !== null || (request.task.kind === 'restore' && lock.record?.taken !== undefined),
     isRequested: request.task.kind !== 'list',
     nextOptions,

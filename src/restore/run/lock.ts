@@ -4,20 +4,20 @@ import { refuse } from '../plan/refusals.ts';
 import type { Ports } from './ports.ts';
 
 const RENEW_MS = 4_000;
-/** A lock that has not changed for this long is dead. The waiter measures that, so clocks need not agree. */
+/** A lock expires if it is unchanged for this long. The waiting run measures the time, so clock skew is harmless. */
 const EXPIRY_MS = 15_000;
 const MAX_CONFLICTS = 10;
 
 /**
- * The right to change an etcd, and the record of the change. Both are annotations of the StatefulSet, so they take no
- * further permission, and only the holder can write the record.
+ * The lock that allows one run to change an etcd cluster, and the record of that change. Both are annotations on the
+ * StatefulSet, so they need no additional permission, and only the lock holder can write the record.
  */
 export class Lock {
   record: RestoreRecord | null = null;
   readonly #ports: Ports;
   readonly #run: string;
   #writes = 0;
-  /** The version of the StatefulSet after our last write. */
+  /** The StatefulSet's resourceVersion after our last write. */
   #version: string | null = null;
   #renewedAtMs = 0;
   #queue: Promise<unknown> = Promise.resolve();
@@ -28,7 +28,7 @@ export class Lock {
     this.#run = run;
   }
 
-  /** Waits out the lock of a dead run, and refuses that of a live one. */
+  /** Takes the lock. If another run holds it, waits for it to expire, and refuses if that run renews it. */
   async acquire(): Promise<void> {
     const ports = this.#ports;
     const first = await this.#read();
@@ -47,12 +47,15 @@ export class Lock {
     this.#stopRenewing = ports.repeat(RENEW_MS, () => this.#write('hold'));
   }
 
-  /** Fails unless the lock is still ours. Comes before each change. */
+  /** Throws unless this run still holds the lock. Call it before each change. */
   async check(): Promise<void> {
     if (this.#ports.now() - this.#renewedAtMs > EXPIRY_MS / 2) await this.#write('hold');
   }
 
-  /** After a failure the restore counts as unfinished, since the write may have arrived. */
+  /**
+   * Stores the record. If the write fails, the restore counts as unfinished, because we can't know whether the write
+   * was applied.
+   */
   async save(record: RestoreRecord | null): Promise<void> {
     const previous = this.record;
     this.record = record;
@@ -80,13 +83,14 @@ export class Lock {
 
   async #readOwnVersion(): Promise<string> {
     const { holder, version } = await this.#read();
-    // A lock that has vanished in time was dropped. Later, another run may have come and gone.
+    // If the annotation vanished before the lock expired, it was only dropped, and the lock is still ours. After the
+    // expiry, another run may have taken and released the lock.
     const wasDropped = holder === '' && this.#ports.now() - this.#renewedAtMs < EXPIRY_MS;
     if (holder === this.#run || wasDropped) return version;
     throw new ExpectedError('this run has lost its lock, and another may have taken over');
   }
 
-  /** Writes the record each time, because `kubectl replace` drops annotations. */
+  /** Every write includes the record, because `kubectl replace` may have dropped the annotations. */
   #write(intent: 'hold' | 'release'): Promise<void> {
     const write = async (): Promise<void> => {
       for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {

@@ -1,4 +1,4 @@
-/* All that a run can do to the world. ../io implements it with kubectl, and the tests with fakes. */
+/* The interfaces for all I/O of a run. ../io implements them with kubectl, and the tests with fakes. */
 import { ExpectedError } from '../../text/error.ts';
 import type { FreeSpace } from '../plan/capacity.ts';
 import type { Folders, MemberFiles, Move } from '../plan/folders.ts';
@@ -11,7 +11,10 @@ import type { Contents } from '../plan/source.ts';
 import type { Node, PersistentVolume } from '../plan/unreachable.ts';
 import type { WalTail } from '../plan/wal.ts';
 
-/** A failure with a known cause. Only `damaged` is a fact about the data; any other error is a failure of our tools. */
+/**
+ * A failure with a known cause. Only `damaged` says anything about the data. Any other error means that our tools have
+ * failed.
+ */
 export class StepError extends ExpectedError {
   override readonly name = 'StepError';
   readonly code:
@@ -34,16 +37,16 @@ export interface LocalFile {
   readonly sha256: string;
 }
 
-/** The file of --snapshot. */
+/** The file given with --snapshot. */
 export interface SourceFile extends LocalFile {
-  /** A database is a snapshot without its checksum. An archive has a member's files, with the WAL. */
+  /** A `database` is a snapshot without its checksum. An `archive` is a tar file of a member's database and WAL. */
   readonly format: 'snapshot' | 'database' | 'archive';
 }
 
-/** The StatefulSet, and what belongs to it. */
+/** Access to the StatefulSet and its related objects. */
 export interface Kubernetes {
   readStatefulSet(): Promise<StatefulSet>;
-  /** Returns the new version, or null if the StatefulSet is no longer at this one. */
+  /** Returns the new resourceVersion, or null if the StatefulSet has changed since the given one. */
   annotate(annotations: Annotations, resourceVersion: string): Promise<string | null>;
   listPods(): Promise<readonly Pod[]>;
   listClaims(): Promise<readonly Claim[]>;
@@ -58,7 +61,7 @@ export interface Kubernetes {
   deletePod(member: Member): Promise<void>;
 }
 
-/** What a running member says of itself. */
+/** The status that a running member reports. */
 export type Answer = Omit<Contents, 'name'> & { readonly appliedIndex: number };
 
 /** Why etcd does not let us read keys. `certificate-only` means that root has no password. */
@@ -67,7 +70,7 @@ export interface LoginProblem {
   readonly detail: string;
 }
 
-/** Older versions of etcd answer without a login, so there can be both. */
+/** Both fields can be set, because older versions of etcd report their status without authentication. */
 export interface Reply {
   readonly answer: Answer | null;
   readonly loginProblem: LoginProblem | null;
@@ -80,26 +83,26 @@ export interface NewCluster {
   readonly bump: number;
 }
 
-/** A member's volume, through a container in its pod. Each call fails with `gone` once that pod is replaced. */
+/** A member's volume, accessed through a container in its pod. Calls fail with `gone` once that pod is replaced. */
 export interface Volume {
   readonly pod: string;
   readonly member: Member;
   readonly settings: Settings;
   /** The minor version of etcd, such as `3.5`. */
   readonly version: string | undefined;
-  /** Runs trials in the member's pod. Its etcd must be down. */
+  /** The sandbox in the member's pod. Use it only while the member's etcd is down. */
   readonly sandbox: Sandbox;
   ask(timeoutSeconds: number): Promise<Reply>;
-  /** Works without a login. */
+  /** Works without credentials. */
   hasQuorum(): Promise<boolean>;
-  /** Returns no peers if the member does not tell. */
+  /** Returns an empty list if the member does not provide its member list. */
   listPeers(): Promise<readonly Peer[]>;
-  /** Returns null if nothing responds at this peer URL. TLS hides the cluster ID. */
+  /** Returns null if nothing responds at this peer URL. With TLS, the cluster ID is unknown. */
   probePeer(url: string): Promise<{ readonly clusterId: string | undefined } | null>;
-  /** A copy that stays in the pod spares the upload to it. */
+  /** `keep-copy` also stores the snapshot in the pod, which saves uploading it there later. */
   saveSnapshot(copy: 'keep-copy' | 'no-copy'): Promise<LocalFile>;
   measureDatabase(): Promise<number>;
-  /** Returns the size of the files without the unused end of the WAL, as a replay copies them. */
+  /** Returns the size of the copy that a replay needs: the files without the WAL's padding. */
   measureCopy(files: MemberFiles): Promise<number>;
   measureFreeSpace(folders: Folders): Promise<FreeSpace>;
   hasWal(folder: string): Promise<boolean>;
@@ -110,17 +113,17 @@ export interface Volume {
   /** Returns null if the WAL is damaged or missing. */
   readWal(folder: string): Promise<WalTail | null>;
   list(): Promise<Folders>;
-  /** Transfers nothing if the trials of this pod hold the file. */
+  /** Skips the transfer if this pod's sandbox already holds the file. */
   upload(file: LocalFile, path: string): Promise<void>;
   download(path: string): Promise<LocalFile>;
-  /** Loads the database, so the member must be stopped. */
+  /** Loads the database within the pod's memory limit, so the member must be stopped. */
   unpack(snapshot: string, into: MemberFiles, cluster: NewCluster): Promise<void>;
   extract(archive: LocalFile, into: MemberFiles): Promise<void>;
   /** Replaces `to`. */
   copy(from: string, to: string): Promise<void>;
   move(moves: readonly Move[]): Promise<void>;
   remove(paths: readonly string[]): Promise<void>;
-  /** Returns once etcd has ended, and the kubelet will not start it again. */
+  /** Returns once etcd has exited and the kubelet will not start it again. */
   awaitStop(): Promise<void>;
   /** Disarms the alarms that came with the source, and writes and deletes a key. */
   testWrite(id: string): Promise<void>;
@@ -136,7 +139,10 @@ export interface Replayed {
   readonly peers: readonly Peer[];
 }
 
-/** A place where etcd can run on a copy. It holds one database at a time. */
+/**
+ * A container in which an isolated etcd runs on a copy of the data, for WAL replays and test restores. It is in the
+ * temporary pod, or in the pod of a member whose etcd is down. It holds one database at a time.
+ */
 export interface Sandbox {
   holds(snapshot: LocalFile): boolean;
   load(snapshot: LocalFile): Promise<void>;
@@ -145,7 +151,7 @@ export interface Sandbox {
   /** Like `replay`, for a copy of files that are in this pod. */
   replayInPlace(files: MemberFiles): Promise<Replayed | null>;
   examine(): Promise<Omit<Contents, 'name'>>;
-  /** Restores the database with its revision raised to at least this one, if etcd can do that. */
+  /** Runs a test restore of the database. If this version of etcd can, it bumps the revision to at least `revision`. */
   testRestore(revision: number): Promise<ExpectedState>;
   save(): Promise<LocalFile>;
 }
@@ -153,10 +159,10 @@ export interface Sandbox {
 export interface Ports {
   readonly kubernetes: Kubernetes;
   openVolume(etcd: Etcd, member: Member): Promise<Volume>;
-  /** Starts a scratch pod like the member's, for data of this size. */
+  /** Starts a temporary pod that is modelled on the member's, with resources for data of this size. */
   openScratchPod(member: Member, bytes: number): Promise<Sandbox>;
   checkCanKeep(path: string): Promise<void>;
-  /** Gives a downloaded file its lasting name. A file that has this name is renamed, not overwritten. */
+  /** Moves a downloaded file to its permanent path. An existing file at that path is renamed, not overwritten. */
   keep(file: LocalFile, path: string): Promise<LocalFile & { readonly renamedTo?: string }>;
   /** Deletes a downloaded file that was not kept. */
   discard(file: LocalFile): Promise<void>;
@@ -166,11 +172,11 @@ export interface Ports {
   throwIfInterrupted(): void;
   /** Rejects once the run is interrupted. */
   sleep(ms: number): Promise<void>;
-  /** Calls the callback with this pause between calls, until the returned function is called. */
+  /** Calls the callback repeatedly, `ms` after each call has finished, until the returned function is called. */
   repeat(ms: number, callback: () => Promise<unknown>): () => void;
   now(): number;
-  /** Ends the calls that are under way, and lets later ones pass although the run was interrupted. */
+  /** Aborts the calls in progress, and allows new calls for the cleanup, even if the run was interrupted. */
   beginCleanUp(): Promise<void>;
-  /** Ends the containers, and deletes the scratch pod and temporary files. Never fails. */
+  /** Stops the containers, and deletes the temporary pod and temporary files. Never fails. */
   close(): Promise<void>;
 }

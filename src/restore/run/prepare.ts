@@ -12,7 +12,7 @@ import { checkHasData, checkSource, getNewRevision, testRestoreSource, toTaken }
 import { surveyVolumes, type Survey } from './survey.ts';
 
 export interface Prepared {
-  /** Without a place for trials, or if the source is copied only after the stop, it has no proof yet. */
+  /** Has no expected state (`proof`) yet if no sandbox is available, or if the source is copied after the stop. */
   readonly record: RestoreRecord;
   readonly survey: Survey;
 }
@@ -45,7 +45,7 @@ export async function prepare(session: Session, source: string): Promise<Prepare
     taken: toTaken(copy, file),
     proof: expected ?? undefined,
   };
-  // The size is more exact now, and the members may have taken room meanwhile.
+  // Check again: the size is now known more exactly, and the members may have used more space meanwhile.
   const sourceBytes = getSourceBytes(file, latest, fileBytes);
   await checkFreeSpace(session, sourceBytes);
   await confirmRestore(session, { record, source: latest, file, sourceBytes, quotaWarning });
@@ -53,7 +53,7 @@ export async function prepare(session: Session, source: string): Promise<Prepare
   return { record, survey };
 }
 
-/** Returns the size of the source's file. That of an archive's database is known only once it has been replayed. */
+/** Returns the size of the source's database file, or 0 for an archive that has not been replayed yet. */
 async function measureSource({ givenSnapshot }: Session, member: Volume | undefined): Promise<number> {
   return givenSnapshot?.bytes ?? (await member?.measureDatabase()) ?? 0;
 }
@@ -62,13 +62,13 @@ function getSourceBytes(snapshot: LocalFile | null, { bytes }: Contents, fileByt
   return snapshot?.bytes ?? bytes ?? fileBytes;
 }
 
-/** A source that runs and could not be read may follow the leader that the others name. */
+/** If the source member is running but could not be read, assume that it follows any leader that the others report. */
 function mayFollowLeader(source: Contents, copy: Copy | null, { volumes }: Survey): boolean {
   const isUnread = source.problem?.kind === 'untried' && volumes.includes(source);
   return [source, copy?.contents, ...(isUnread ? volumes : [])].some((contents) => contents?.hasLeader);
 }
 
-/** Copies the member that is the source. Returns null if that has to wait for the stop, or would be repeated then. */
+/** Copies the source member. Returns null if the copy has to wait for the stop, or would have to be repeated then. */
 async function copySource(session: Session, volume: Volume | undefined, { problem }: Contents): Promise<Copy | null> {
   if (volume === undefined || problem?.kind === 'untried') return null;
   const reply = await askMember(session, volume);
@@ -82,7 +82,7 @@ async function copySource(session: Session, volume: Volume | undefined, { proble
   return copy;
 }
 
-/** Returns how far a member has come that is copied only after the stop. */
+/** Returns the current revision and commit index of a source member that is copied only after the stop. */
 async function readProgress(
   volume: Volume | undefined,
   contents: Contents,

@@ -1,4 +1,4 @@
-/* Finds the members whose volumes can be opened, and what stands in the way of the others. */
+/* Finds the members whose volumes can be opened, and the reason why each other volume can't. */
 import { findMember, getState, type Claim, type Etcd, type Member } from '../plan/members.ts';
 import {
   findCause,
@@ -46,7 +46,7 @@ export async function readReach(kubernetes: Kubernetes, etcd: Etcd, names: reado
   };
 }
 
-/** The permission to read Nodes is optional, and a Node that can't be read is not taken for lost. */
+/** The permission to read Nodes is optional, so a Node that can't be read does not count as lost. */
 async function findLostNode(kubernetes: Kubernetes, member: Member | undefined): Promise<LostNode | null> {
   const name = member?.pod.spec?.nodeName;
   if (name === undefined) return null;
@@ -63,7 +63,7 @@ async function checkClaim(kubernetes: Kubernetes, { metadata, spec, status }: Cl
   return node === null ? 'usable' : { name, isBeingDeleted, volume: { name: volumeName, node } };
 }
 
-/** Returns the node that a PersistentVolume is tied to, if that is lost. */
+/** Returns the node that a PersistentVolume is tied to, if that node is lost. */
 async function findLostHome(kubernetes: Kubernetes, volumeName: string): Promise<LostNode | null> {
   const volume = await kubernetes.readPersistentVolume(volumeName);
   const label = volume && findNodeLabel(volume);

@@ -1,4 +1,4 @@
-/* Settles the source once the members are stopped, and before anything is moved. */
+/* Determines the final snapshot, after the members are stopped and before any data is moved. */
 import { ExpectedError } from '../../text/error.ts';
 import { locateOriginal } from '../plan/folders.ts';
 import { getSourcePod } from '../plan/next-step.ts';
@@ -13,7 +13,7 @@ import { checkSource, getNewRevision, testRestoreSource, toTaken } from './sourc
 import { formatVolumes } from './survey.ts';
 import { fetchSource } from './swap.ts';
 
-/** Returns the record with the final snapshot and its proof. `known` is what this run has read before the stop. */
+/** Returns the record with the final snapshot and its expected state. `known` is what this run read before the stop. */
 export async function readAgain(
   session: Session,
   begun: RestoreRecord,
@@ -28,7 +28,7 @@ export async function readAgain(
   return { ...settled, proof: expected ?? failWithoutSandbox() };
 }
 
-/** Version 0.3.1 did not record the snapshot that it took, but saved it. */
+/** Version 0.3.1 did not record its snapshot in the annotation, but saved it on the user's machine. */
 export async function findUnrecordedSource(
   session: Session,
   { source, id, needsComparison }: RestoreRecord,
@@ -43,7 +43,10 @@ function failWithoutSandbox(): never {
   throw new ExpectedError('no pod can run a test restore: the temporary pod did not start, and all members run again');
 }
 
-/** Reads what could not be read beside running members. Returns the revision that etcd is to get. */
+/**
+ * Runs the reads and checks that had to wait for the stop. Returns the updated record, and the revision for the
+ * restored cluster.
+ */
 async function runPostponedChecks(session: Session, record: RestoreRecord, known: readonly Contents[]) {
   if (record.proof !== undefined && !record.needsComparison) return { record, revision: record.proof.revision };
   const read = known.filter(({ problem }) => problem?.kind !== 'untried');
@@ -51,7 +54,7 @@ async function runPostponedChecks(session: Session, record: RestoreRecord, known
   const hasNews = read.length < volumes.length || getSourcePod(record.source) === null;
   const source = record.needsComparison && hasNews ? await compareSource(session, record, volumes) : null;
   const corruptPods = volumes.filter((volume) => isCorrupt(volume, volumes)).map(({ name }) => name);
-  // Only now is it known how far a source has come that could not be read before.
+  // If the source could not be read before the stop, its revision is known only now.
   const seen = record.seen && source && { ...record.seen, revision: getCommitted(source) };
   return {
     record: { ...record, corruptPods, needsComparison: false, seen: seen ?? record.seen },
@@ -77,7 +80,7 @@ async function readRemaining(session: Session, { id }: RestoreRecord, known: rea
   return volumes;
 }
 
-/** Takes a new snapshot if writes have come since the source was read. */
+/** Takes a new snapshot if writes have arrived since the source was read. */
 async function takeLateWrites(session: Session, record: RestoreRecord): Promise<RestoreRecord> {
   const { ports, volumes } = session;
   const logs = await session.withFolders(async (volume, folders) => {
@@ -86,7 +89,7 @@ async function takeLateWrites(session: Session, record: RestoreRecord): Promise<
   });
   const oldClusterId = record.oldClusterId ?? logs.flat().find(({ pod }) => pod === record.source)?.clusterId;
   let usable = logs.flat().filter(({ clusterId }) => clusterId === oldClusterId).length;
-  // An acknowledged write is on a majority of the members.
+  // An acknowledged write is on a majority of the members, so any half of the WALs includes it.
   const members = Math.min(volumes.length, record.oldMembers ?? Infinity);
   const noteLoss = () => ({ ...record, mayLackWrites: record.followsLeader && usable < members / 2 });
   for (const { pod, lastEntry } of rankLateWrites(record, logs.flat())) {

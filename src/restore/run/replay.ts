@@ -1,4 +1,7 @@
-/* Reads the files of a member that gives no snapshot. Its database lacks the latest writes, which are in the WAL. */
+/*
+ * Reads the files of a member that can't provide a snapshot. Its database lacks the latest writes, so its WAL is
+ * replayed in a sandbox.
+ */
 import { getErrorMessage } from '../../text/error.ts';
 import type { MemberFiles } from '../plan/folders.ts';
 import { refuse } from '../plan/refusals.ts';
@@ -7,10 +10,10 @@ import { withSandbox } from './choose-sandbox.ts';
 import { failedWith, type LocalFile, type Ports, type Replayed, type Sandbox, type Volume } from './ports.ts';
 import type { Copy, Replay, Session } from './session.ts';
 
-/** A member that restarts, as after a failed liveness probe, changes its database once. */
+/** A restart, for example after a failed liveness probe, changes the database only once, so a retry can succeed. */
 const COPY_ATTEMPTS = 3;
 
-/** Files that keep changing are left for after the stop, unless they `mustBeRead`. */
+/** If the files keep changing, reading them is postponed until after the stop, unless `mustBeRead` is set. */
 export async function readFiles(
   session: Session,
   volume: Volume,
@@ -32,7 +35,7 @@ export async function readFiles(
   }
 }
 
-/** Returns null if there is no place for a trial. */
+/** Returns null if no sandbox is available. */
 export async function copyFiles(session: Session, volume: Volume, files: MemberFiles): Promise<Copy | null> {
   const { lastReplay } = session;
   const isAtHand = lastReplay?.contents.name === volume.pod && lastReplay.files.snap === files.snap;
@@ -74,7 +77,7 @@ function describe(contents: Contents, { tail, committed, peers }: Replayed): Omi
   return { contents: { ...contents, clusterId, memberId, committed, peers }, commit, lastEntry };
 }
 
-/** A new member that has failed to join leaves an empty database, and no WAL. It has nothing to lose. */
+/** A new member that failed to join leaves an empty database and no WAL. That counts as empty, not as damaged. */
 async function describeWithoutWal(
   contents: Contents,
   volume: Volume,
@@ -88,7 +91,7 @@ export function archiveFiles(ports: Ports, volume: Volume, files: MemberFiles): 
   return retryIfChanged(ports, () =>
     volume.saveArchive(files).catch((error: unknown) => {
       if (!failedWith(error, 'damaged')) throw error;
-      // It may be only the WAL that can't be read.
+      // The database may still be readable if only the WAL is damaged.
       ports.say(`${volume.pod}: ${error.message}. Trying without its WAL, so its latest writes may be missing.`);
       return volume.saveArchive({ ...files, wal: '/dev/null' });
     }),

@@ -1,4 +1,4 @@
-/* The course of a restore. A new one and one that goes on take the same steps. */
+/* The sequence of a restore. A new restore and a resumed one use the same steps. */
 import { findNextStep, getSourcePod, listWipedPods } from '../plan/next-step.ts';
 import type { RestoreRecord } from '../plan/record.ts';
 import { RefusalError } from '../plan/refusals.ts';
@@ -60,19 +60,22 @@ async function begin(session: Session, source: string): Promise<RestoreRecord> {
     await session.lock.check();
     await session.withFolders((volume, folders) => markVolume(volume, folders, record.id));
   }
-  // The quorum may have come back meanwhile.
+  // Check again: the quorum may have returned meanwhile, and a preStop hook could then remove its member.
   await checkScripts(session);
   await session.lock.save(record);
   try {
     return await replaceData(session, record, survey.volumes);
   } catch (error) {
-    // The trial had to wait for the stop, and has refused the source. Nothing is moved yet.
+    // A check that had to wait for the stop has refused the source. No data has been moved, so restart the members.
     if (error instanceof RefusalError) await goBack(session, record);
     throw error;
   }
 }
 
-/** A source that has taken writes since its snapshot is copied again after the stop, so an upload would be in vain. */
+/**
+ * False if the source has accepted writes since its snapshot. It is then copied again after the stop, so uploading the
+ * snapshot now would be wasted.
+ */
 async function isSourceCurrent(session: Session, { source, taken }: RestoreRecord): Promise<boolean> {
   const pod = getSourcePod(source);
   if (taken === undefined || pod === null) return taken !== undefined;

@@ -20,7 +20,7 @@ export interface Outcome {
 
 export const UNCHANGED = 'This run has not changed etcd or its data.';
 
-/** Carries out a request, and cleans up after it. Never fails. */
+/** Executes a request, and cleans up afterwards. Errors are returned in the outcome, never thrown. */
 export async function run(request: Request, ports: Ports): Promise<Outcome> {
   const { task } = request;
   const lock = new Lock(ports, request.run);
@@ -38,7 +38,7 @@ export async function run(request: Request, ports: Ports): Promise<Outcome> {
     return describeFailure(error, request, lock.record, session);
   } finally {
     await ports.beginCleanUp();
-    // The next run removes what these two leave, and waits out the lock.
+    // Errors in these two steps are ignored: the next run removes any leftovers, and waits for the lock to expire.
     if (needsLock && lock.record === null) await session?.removeLeftovers().catch(() => undefined);
     await Promise.all([lock.release().catch(() => undefined), ports.close()]);
   }

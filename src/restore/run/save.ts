@@ -33,7 +33,10 @@ export async function save(session: Session, pod: string, path: string): Promise
   }
 }
 
-/** Takes the member's snapshot, or else its files. Returns null if there is no place for a trial of those. */
+/**
+ * Takes a snapshot of the member or, failing that, builds one from its files. Returns null if that needs a sandbox and
+ * none is available.
+ */
 export async function copyMember(session: Session, volume: Volume, reply: MemberReply): Promise<Copy | null> {
   const { answer, loginProblem } = reply;
   const snapshot = answer !== null && loginProblem === null ? await takeSnapshot(session, volume, answer) : null;
@@ -44,7 +47,7 @@ async function takeSnapshot(session: Session, volume: Volume, answer: Answer): P
   const { ports, request } = session;
   session.lastReplay = null;
   ports.say(`Taking a snapshot of ${volume.pod}`);
-  // Without a leader etcd is down already, and each transfer makes that longer.
+  // Without a leader etcd is already down, and each transfer extends the outage. A copy in the pod saves one upload.
   const copy = request.task.kind === 'restore' && !answer.hasLeader ? 'keep-copy' : 'no-copy';
   try {
     const contents = { ...answer, name: volume.pod };
@@ -57,13 +60,13 @@ async function takeSnapshot(session: Session, volume: Volume, answer: Answer): P
   }
 }
 
-/** A member that has lost its quorum under load has writes in its WAL that its snapshot lacks. */
+/** A member that lost its quorum under load has unapplied writes in its WAL, which a snapshot would not include. */
 export async function hasUnappliedWrites(volume: Volume, { answer }: MemberReply): Promise<boolean> {
   if (answer?.hasLeader !== false) return false;
   return ((await volume.readWal(volume.settings.layout.wal))?.lastWrite.index ?? 0) > answer.appliedIndex;
 }
 
-/** Says why a member whose files keep changing has given no snapshot. */
+/** For a member whose files keep changing, explains why no snapshot could be taken instead. */
 export function explainChange(error: Error, { loginProblem }: MemberReply): Error {
   const advice = {
     missing: 'etcd requires authentication for a snapshot: add --password-file',
@@ -95,7 +98,7 @@ export async function keepFile({ ports, snapshots }: Session, file: LocalFile, p
   return kept;
 }
 
-/** Only an etcd can make a snapshot of the files, so that is left to the restore. */
+/** Saves the files as an archive. Turning them into a snapshot needs a sandbox, so a later restore does that. */
 async function saveFiles(session: Session, volume: Volume, path: string): Promise<void> {
   const { ports } = session;
   const kept = await ports.keep(await archiveFiles(ports, volume, await locateOldFiles(session, volume)), path);

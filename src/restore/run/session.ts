@@ -27,7 +27,7 @@ export interface Copy extends Pick<Taken, 'commit' | 'lastEntry'> {
   readonly contents: Contents;
 }
 
-/** A member's data, and the place that holds it as a database. */
+/** A member's replayed data, and the sandbox that holds the resulting database. */
 export interface Replay extends Omit<Copy, 'file'> {
   readonly files: MemberFiles;
   readonly sandbox: Sandbox;
@@ -36,7 +36,7 @@ export interface Replay extends Omit<Copy, 'file'> {
 /** Time for a new pod to get its PVC and start. */
 const NEW_POD_MS = 90_000;
 
-/** What the steps of one run share. */
+/** The state that the steps of one run share. */
 export class Session {
   readonly request: Request;
   readonly ports: Ports;
@@ -44,16 +44,16 @@ export class Session {
   readonly etcd: Etcd;
   volumes: readonly Volume[] = [];
   unreachable: readonly Unreachable[] = [];
-  /** The files that were read last, as long as their copy is current. The source is thus read only once. */
+  /** The latest replay, as long as its copy is still current. Reusing it avoids reading the source twice. */
   lastReplay: Replay | null = null;
   hasReplayed = false;
-  /** Undefined until it is needed, and null if it does not start. */
+  /** The sandbox in the temporary pod. Undefined until it is needed. Resolves to null if the pod does not start. */
   scratchPod: Promise<Sandbox | null> | undefined;
-  /** The file of --snapshot. For an archive it is null until a trial has turned that into a snapshot. */
+  /** The file given with --snapshot. For an archive, it is null until a replay has turned that into a snapshot. */
   givenSnapshot: LocalFile | null;
   /** The snapshots that this run has made on the user's machine, by checksum. */
   readonly snapshots = new Map<string, LocalFile>();
-  /** The restart count of each pod when this run started its member, by UID. */
+  /** Each pod's restart count at the time when this run started the members, by pod UID. */
   readonly restartsAtStart = new Map<string, number>();
 
   constructor(request: Request, ports: Ports, lock: Lock, etcd: Etcd) {
@@ -70,7 +70,7 @@ export class Session {
     return task.kind === 'restore' ? getSourcePod(task.source) : null;
   }
 
-  /** Opens the volumes that can be opened, and notes why the others can't. */
+  /** Opens every volume that can be opened, and records why the others can't. */
   async openVolumes(names = this.etcd.pods): Promise<void> {
     const { ports, etcd } = this;
     const { members, unreachable } = await this.#awaitPods(names);
@@ -90,7 +90,10 @@ export class Session {
     this.unreachable = [...unreachable, ...(late?.unreachable ?? [])];
   }
 
-  /** A restore often follows the deletion of a pod, or the steps that the listing has printed. */
+  /**
+   * Waits for pods that are about to start. A restore is often run right after a pod was deleted, or after the recovery
+   * steps that the listing printed.
+   */
   async #awaitPods(names: readonly string[]): Promise<Reach> {
     const { ports, request } = this;
     const waits = request.task.kind === 'restore' || request.task.kind === 'undo';
@@ -110,7 +113,7 @@ export class Session {
     );
   }
 
-  /** Calls the action for all volumes side by side, each with the folders that it has now. */
+  /** Calls the action for all volumes in parallel, each with a fresh listing of its directories. */
   withFolders<T>(action: (volume: Volume, folders: Folders) => Promise<T>): Promise<T[]> {
     return Promise.all(this.volumes.map(async (volume) => action(volume, await volume.list())));
   }
@@ -131,12 +134,12 @@ export class Session {
     return this.etcd.pods.flatMap((name) => findMember(this.etcd, name, pods) ?? []);
   }
 
-  /** Returns the pods whose etcd runs now. */
+  /** Returns the pods whose etcd container is running now. */
   async listRunning(): Promise<readonly string[]> {
     return (await this.readMembers()).filter(isRunning).map(({ name }) => name);
   }
 
-  /** What is read last is still at hand afterwards. */
+  /** Sorts the source last, because only the latest replay is kept for reuse. */
   sortSourceLast<T>(items: readonly T[], getPod: (item: T) => string): readonly T[] {
     const source = this.sourcePod;
     return items.toSorted((a, b) => Number(getPod(a) === source) - Number(getPod(b) === source));
@@ -146,7 +149,7 @@ export class Session {
     if (!(await this.ports.confirm())) refuse({ kind: 'not-confirmed' });
   }
 
-  /** Returns the name of a file in the user's current folder. */
+  /** Returns the name of a file in the user's working directory. */
   getFileName(pod: string, id: string, extension: 'db' | 'tar'): string {
     return `${this.request.namespace}-${pod}-${id}.${extension}`;
   }

@@ -1,4 +1,4 @@
-/* Checks the source, and restores it on trial. That happens before the stop if it can, and otherwise after it. */
+/* Checks the source and runs the test restore: before the stop if possible, and otherwise after it. */
 import { ExpectedError } from '../../text/error.ts';
 import type { ExpectedState, Taken } from '../plan/record.ts';
 import { refuse } from '../plan/refusals.ts';
@@ -8,10 +8,13 @@ import { failedWith, type LocalFile, type Sandbox, type SourceFile } from './por
 import type { Copy, Session } from './session.ts';
 import type { Survey } from './survey.ts';
 
-/** Puts the new revision above each that a client may have seen, so that watches start anew. */
+/** Raises the new revision above any revision that a client may have seen, so that clients restart their watches. */
 const REVISION_MARGIN = 1_000_000_000;
 
-/** Describes a member's copy, or else a file. No write comes too late for a file. */
+/**
+ * Describes the snapshot, which is a member's copy or else the user's file. A file gets the highest possible commit
+ * index, so that no write in a WAL counts as newer.
+ */
 export function toTaken(copy: Copy | null, file: LocalFile | null): Taken | undefined {
   if (copy !== null)
     return {
@@ -29,7 +32,7 @@ export function getNewRevision(all: readonly Contents[]): number {
   return Math.max(...all.map(({ revision = 0 }) => revision)) + REVISION_MARGIN;
 }
 
-/** Refuses a source without data, and one in doubt unless the user forces it. Returns what the source holds. */
+/** Refuses a source without data, and a risky source unless --force is given. Returns the source's contents. */
 export async function checkSource(session: Session, source: string, survey: Survey): Promise<Contents> {
   const { snapshot, force } = session.request;
   const contents = survey.volumes.find(({ name }) => name === source) ?? (await examineSnapshot(session));
@@ -68,10 +71,10 @@ async function examineFile(session: Session, snapshot: SourceFile, sandbox: Sand
   return replayed === null ? { ...contents, problem: { kind: 'bad-wal' } } : contents;
 }
 
-/** Returns null if there is no place for a trial. */
+/** Returns null if no sandbox is available. */
 export function testRestoreSource(session: Session, file: LocalFile, revision: number): Promise<ExpectedState | null> {
   session.lastReplay = null;
-  // Each volume needs the file anyway.
+  // Prefer a pod that already has the file, and then any member's pod, because every volume needs the file anyway.
   return withSandbox(session, [({ sandbox }) => sandbox.holds(file), () => true], async (sandbox) => {
     session.ports.say('Testing the source with a restore on a copy');
     await sandbox.load(file);

@@ -1,4 +1,4 @@
-/* Stops and starts the members. The template, the PVCs and all protection stay as they are. */
+/* Stops and starts the members, without changing the pod template, the PVCs or any protection. */
 import { ExpectedError, getErrorMessage } from '../../text/error.ts';
 import {
   comesBackTheSame,
@@ -23,7 +23,7 @@ export async function checkScripts(session: Session): Promise<void> {
   checkRestart(volumes, leaders.includes(true));
 }
 
-/** Like `checkScripts`, and also tries whether the stop would be admitted. */
+/** Like `checkScripts`, and also checks with a dry run that the API server would admit the image change. */
 export async function checkStop(session: Session): Promise<void> {
   const { ports, volumes } = session;
   await checkScripts(session);
@@ -39,7 +39,7 @@ export async function checkStop(session: Session): Promise<void> {
   }
 }
 
-/** A member that we can't reach tells us nothing, but passes its probe. */
+/** A member that we can't reach may still have a leader. Assume that it has one if it passes a readiness probe. */
 async function mayHaveLeader(session: Session, volume: Volume): Promise<boolean> {
   const { member } = volume;
   const { answer, hasLeader } = await askMember(session, volume);
@@ -59,7 +59,7 @@ export async function stopMembers(session: Session): Promise<void> {
   );
 }
 
-/** Fails if a member may have run since the stop. The next run then stops it, and reads it again. */
+/** Throws if a member may have run since the stop. The next run then stops that member and reads it again. */
 export async function checkStillStopped(session: Session): Promise<void> {
   const members = await session.readMembers();
   for (const { pod, member } of session.volumes) {
@@ -71,7 +71,7 @@ export async function checkStillStopped(session: Session): Promise<void> {
   await session.lock.check();
 }
 
-/** Gives the members their image back, and waits until the kubelet has started each, or a new pod is on its way. */
+/** Restores the members' real image, and waits until the kubelet has started each one or its pod is being replaced. */
 export async function startMembers(session: Session): Promise<void> {
   const { ports, lock, request } = session;
   ports.say('Starting all members');
@@ -80,7 +80,7 @@ export async function startMembers(session: Session): Promise<void> {
   const stopped = all.filter(({ image, container }) => image !== container.image);
   await lock.check();
   const starts = stopped.map((member) => ports.kubernetes.setImage(member, member.image));
-  // One that fails must not keep the others from forming a quorum.
+  // Let all patches finish before throwing, so that one failure doesn't keep the other members from forming a quorum.
   await Promise.allSettled(starts);
   await Promise.all(starts);
   const waiting = new Map(session.restartsAtStart);
@@ -99,10 +99,13 @@ export async function startMembers(session: Session): Promise<void> {
   }
 }
 
-/** Time enough for the kubelet to report what it makes of the image. */
+/** Enough time for the kubelet to report the container's state after the image change. */
 const KUBELET_SYNC_MS = 30_000;
 
-/** A new pod has no back-off. If anything speaks against the deletion, or refuses it, the member just starts later. */
+/**
+ * Deletes the pod, because a new pod has no back-off. If the deletion is unsafe or is denied, the member only starts
+ * later.
+ */
 async function skipBackOff(session: Session, member: Member): Promise<void> {
   const { ports, volumes } = session;
   const { kubernetes } = ports;
@@ -114,7 +117,7 @@ async function skipBackOff(session: Session, member: Member): Promise<void> {
       kubernetes.listClaims(),
       kubernetes.readNode(spec?.nodeName ?? ''),
     ]);
-    // The member may have started since its status was written, and would then run its preStop hook.
+    // The pod's status may be stale. If the member has started meanwhile, the deletion would run its preStop hook.
     const staysMember = volumes.some(
       ({ pod, settings }) =>
         pod === member.name && !settings.removesMemberOnStop && !settings.peerUrls.includes(String(status?.podIP)),
@@ -129,7 +132,7 @@ async function skipBackOff(session: Session, member: Member): Promise<void> {
   }
 }
 
-/** The kubelet reports a start some seconds late, so the member is asked as well. */
+/** The kubelet reports a start a few seconds late, so the member itself is queried too. */
 async function hasStarted(session: Session, { name, uid }: Member): Promise<boolean> {
   const volume = session.getVolume(name);
   const { answer, loginProblem } = volume.member.uid === uid ? await volume.ask(1) : NO_REPLY;

@@ -14,13 +14,13 @@ export interface Survey {
   readonly claimsWithoutPod: readonly string[];
 }
 
-/** Asks the members that answer, and reads a copy of the files of the others. */
+/** Queries the members that respond. For the other members, reads a copy of their files. */
 export async function surveyVolumes(session: Session): Promise<Survey> {
   const { ports, etcd } = session;
   const [replies, claims, seen] = await Promise.all([
     Promise.all(session.volumes.map(async (volume) => ({ volume, reply: await askMember(session, volume) }))),
     ports.kubernetes.listClaims(),
-    // etcd-guard is only a second witness, and need not be installed.
+    // The indexes that etcd-guard has seen are only additional evidence, and it need not be installed.
     ports.kubernetes.readSeenIndexes().catch(() => null),
   ]);
   for (const { volume, reply } of replies) checkLogin(session, volume.pod, reply);
@@ -39,7 +39,10 @@ export async function surveyVolumes(session: Session): Promise<Survey> {
   return { volumes, claimsWithoutPod: listClaimsWithoutPod(etcd, claims) };
 }
 
-/** If no member serves anybody, the stop costs nothing, and afterwards the files can be read where they are. */
+/**
+ * Lists the pods to read only after the stop. If no member is serving clients, the stop causes no further downtime, and
+ * the files can then be read in their own pods, without a transfer.
+ */
 async function listPostponed(session: Session, replies: readonly MemberReply[]): Promise<readonly string[]> {
   const willStop = session.request.task.kind === 'restore' && session.unreachable.length === 0;
   return willStop && !replies.some(({ mayServe }) => mayServe) ? session.listRunning() : [];

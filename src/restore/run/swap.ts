@@ -1,4 +1,4 @@
-/* Brings the source to the volumes, and puts it in the place of the originals. */
+/* Uploads the source to the volumes, and swaps it with the original data. */
 import { ExpectedError } from '../../text/error.ts';
 import {
   getSourceMark,
@@ -16,7 +16,10 @@ import { keepFile } from './save.ts';
 import type { Session } from './session.ts';
 import { checkStillStopped } from './stop-start.ts';
 
-/** Returns the snapshot that the record names. The volumes have it, too, so a restore can go on from another machine. */
+/**
+ * Returns the snapshot that the record names. If this run doesn't have it, it is downloaded from a volume, so that a
+ * restore can be resumed from another machine.
+ */
 export async function fetchSource(session: Session, record: RestoreRecord): Promise<LocalFile> {
   const sha256 = record.taken?.sha256 ?? '';
   const known = session.snapshots.get(sha256) ?? session.givenSnapshot;
@@ -32,7 +35,10 @@ export async function fetchSource(session: Session, record: RestoreRecord): Prom
   throw new ExpectedError('the source is gone from all volumes. Run this command in the directory where it was saved');
 }
 
-/** Gives each volume that still needs it the source, and nothing else of an earlier attempt. Returns those volumes. */
+/**
+ * Uploads the source to each volume that is not swapped yet, and removes other leftovers of earlier attempts from it.
+ * Returns those volumes.
+ */
 export async function uploadSource(
   session: Session,
   record: RestoreRecord,
@@ -58,7 +64,10 @@ export async function uploadSource(
   return open;
 }
 
-/** Frees the room of an earlier source, and leaves a mark, without which the volume would look wiped. Returns its path. */
+/**
+ * Deletes an earlier source to free its space. A marker is created first, because the volume would otherwise look
+ * wiped. Returns the marker's path.
+ */
 export async function markVolume(volume: Volume, folders: Folders, id: string): Promise<string> {
   const mark = getSourceMark(folders, id);
   if (!folders.paths.has(mark)) await volume.move([[null, mark]]);
@@ -89,7 +98,7 @@ export async function swap(session: Session, record: RestoreRecord, all: readonl
   return unpacked;
 }
 
-/** Makes the volumes that have the source in place get it anew. */
+/** Renames the `placed` marker back on the swapped volumes, so that the source is unpacked there again. */
 export async function unmark(session: Session, record: RestoreRecord): Promise<void> {
   await session.withFolders(async (volume, folders) => {
     const { placed, uploaded } = getSourcePaths(folders, record);
@@ -97,7 +106,7 @@ export async function unmark(session: Session, record: RestoreRecord): Promise<v
   });
 }
 
-/** Downloads the original, for a volume on which it is not safe from a start script. */
+/** Downloads the original data from a volume on which a start script could delete it. */
 export async function saveOriginal(session: Session, volume: Volume, folders: Folders, id: string): Promise<void> {
   const { ports, request } = session;
   const files = locateOriginal(folders, id);

@@ -1,4 +1,4 @@
-/* Gives the members back what they had before a restore. It needs no quorum, and none of etcd's programs. */
+/* Returns the members to their data from before a restore. It needs neither a quorum nor etcd's programs. */
 import { hasAll, locateFiles, planUndo, type Folders, type Move } from '../plan/folders.ts';
 import { checkUndo, findRestoreToUndo, lacksOriginal, listWipedPods, rebuildRecord } from '../plan/next-step.ts';
 import type { RestoreRecord } from '../plan/record.ts';
@@ -31,7 +31,7 @@ export async function undo(session: Session): Promise<void> {
   ports.say(`etcd loses the writes since that restore. They stay on each volume in a directory *.undone-${id}.`);
   if (lost.length > 0) ports.say(`The old data of ${lost.join(', ')} is gone. Replace such a member afterwards.`);
   await session.confirm();
-  // Copying takes the longest, so it is done while etcd still runs.
+  // Copying is the slowest part, so it is done while etcd is still running.
   if (unfinished === null) await session.withFolders((volume, folders) => prepareCopies(session, volume, folders, id));
   await lock.save(record);
   await stopMembers(session);
@@ -62,7 +62,7 @@ async function findOriginal(
   { id, wipedPods = [] }: RestoreRecord,
 ): Promise<LocalFile | 'on-volume' | 'lost'> {
   if (!wipedPods.includes(folders.pod) || !lacksOriginal(folders, id)) return 'on-volume';
-  // This volume has gone back without keeping a copy.
+  // An undo has already run on this volume, and did not keep a copy of the original.
   if (hasAll(folders, `.undone-${id}`)) return session.lock.record === null ? 'lost' : 'on-volume';
   return (await session.ports.findKept(session.getFileName(folders.pod, id, 'tar'))) ?? 'lost';
 }
@@ -81,12 +81,15 @@ function renameToBefore({ parts, paths }: Folders, suffix: string, id: string): 
 
 async function prepareCopies(session: Session, volume: Volume, folders: Folders, id: string): Promise<void> {
   if (lacksOriginal(folders, id)) return;
-  // An undo that is repeated begins with the copy that the first one has kept.
+  // A repeated undo starts from the copy that the first undo kept.
   await volume.move(renameToBefore(folders, `.original-${id}`, id));
   await keepOriginal(session, volume, await volume.list(), id);
 }
 
-/** A start script may delete what the member starts on, so a copy stays: on the volume, or else with the user. */
+/**
+ * Keeps a copy of the original, because a start script may delete the data on which the member starts. The copy stays
+ * on the volume. If it is not safe there or can't be made, the original is downloaded to the user's machine.
+ */
 async function keepOriginal(session: Session, volume: Volume, folders: Folders, id: string): Promise<void> {
   const { ports } = session;
   const suffix = `.original-${id}`;

@@ -1,4 +1,4 @@
-/* Compares the running members with the trial restore of the source. */
+/* Verifies the restore by comparing the running members with the test restore of the source. */
 import { ExpectedError, getErrorMessage } from '../../text/error.ts';
 import { getState, getStatus, isRunning, type Member } from '../plan/members.ts';
 import { compareWithExpected, type Verdict } from '../plan/next-step.ts';
@@ -11,7 +11,10 @@ import { testRestoreSource } from './source.ts';
 
 export type Unverified = 'compacted' | 'incomplete' | 'unrecorded' | 'no-login';
 
-/** Returns the proof that each member has met, or why that can't be known any more. Throws if a member has other data. */
+/**
+ * Returns the expected state if every member matches it, or else the reason why the restore can't be verified. Throws
+ * if a member has different data.
+ */
 export async function verifyRestore(session: Session, record: RestoreRecord): Promise<ExpectedState | Unverified> {
   const { ports, etcd } = session;
   const [first = ''] = etcd.pods;
@@ -36,7 +39,7 @@ async function compareMembers(
   const clusterId = record.newClusterId ?? fingerprints[0]?.clusterId;
   const verdicts = fingerprints.map((fingerprint) => compareWithExpected(fingerprint, expected, clusterId));
   if (verdicts.every((verdict) => verdict === 'proved')) return record.mayLackWrites ? 'incomplete' : expected;
-  // A proof that was made afterwards may itself be wrong.
+  // An expected state that was rebuilt after the restore may itself be wrong, so a mismatch is not a failure.
   if (record.proof === undefined) return 'unrecorded';
   const faults = verdicts.flatMap((verdict, index) =>
     FAULTS[verdict] === null ? [] : `${etcd.pods[index]} ${FAULTS[verdict]}`,
@@ -44,7 +47,7 @@ async function compareMembers(
   return faults.length === 0 ? 'compacted' : failWith(faults);
 }
 
-/** Without a login the keys can't be read. What remains is the quorum, and the cluster ID in each WAL. */
+/** Without credentials the keys can't be read, so this checks only the quorum and the cluster ID in each WAL. */
 async function checkWithoutLogin(session: Session, { newClusterId }: RestoreRecord): Promise<Unverified> {
   session.ports.say('Waiting until each member has a quorum');
   const faults = session.etcd.pods.map((pod) =>
@@ -71,7 +74,10 @@ const FAULTS: Readonly<Record<Verdict, string | null>> = {
   'other-data': 'has other data than the source',
 };
 
-/** Version 0.3.1 recorded no proof. Its bump shows in the members, which it marked as compacted up to there. */
+/**
+ * Repeats the test restore, because version 0.3.1 recorded no expected state. That version marked the members as
+ * compacted up to the bumped revision, so their compacted revision is the one to bump to.
+ */
 async function rebuildExpectedState(
   session: Session,
   record: RestoreRecord,
@@ -84,7 +90,7 @@ async function rebuildExpectedState(
   return testRestoreSource(session, file, await retry(session, pod, (volume) => volume.readCompaction()));
 }
 
-/** Tries a step until the member has started, also if it does so in a new pod. */
+/** Retries a step until it succeeds or times out. It waits for the member to start, even if that is in a new pod. */
 async function retry<T>(session: Session, pod: string, step: (volume: Volume) => Promise<T>): Promise<T> {
   const { ports, request } = session;
   const endMs = ports.now() + request.timeoutMs;
@@ -114,7 +120,7 @@ async function reopen(session: Session, member: Member): Promise<void> {
   session.volumes = session.volumes.map((volume) => (volume.pod === member.name ? opened : volume));
 }
 
-/** A member that was killed for memory before the restore may do well now, so only a new kill counts. */
+/** Only a new OOM kill counts, because a member that was killed before the restore may run fine on the new data. */
 function checkMemory({ restartsAtStart }: Session, member: Member): void {
   const { restartCount = 0, state = {}, lastState = {} } = getStatus(member) ?? {};
   const isKilled =
