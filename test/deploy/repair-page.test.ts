@@ -1,4 +1,5 @@
-// scripts/e2e-repairs.sh and test/nodes run the blocks of docs/repair.md on a whole cluster. These tests need no cluster.
+// test/repairs and test/nodes run the blocks of docs/repair.md on a whole cluster. These tests need no cluster.
+import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
@@ -7,11 +8,16 @@ const BLOCKS = [...readPage('docs/repair.md').matchAll(/^( *)```(?:sh )?(\w*)\n(
   .filter(({ name }) => name !== 'text');
 
 test('each block of the page is run on a cluster', () => {
-  const scenes = ['steps', 'accidents', 'setups'].map((name) => readPage(`scripts/repairs/${name}.sh`)).join('');
-  const run = [
-    ...(scenes.match(/(?<=\b(follow|print_block) )[a-z]+/g) ?? []),
-    ...(readPage('test/nodes/scenarios/repairs.ts').match(/(?<=follow\(')[a-z]+/g) ?? []),
+  const scenarios = readdirSync(new URL('../repairs/scenarios', import.meta.url));
+  const files = [
+    ...scenarios.map((name) => `test/repairs/scenarios/${name}`),
+    'test/repairs/install.ts',
+    'test/repairs/page.ts',
+    'test/nodes/scenarios/repairs.ts',
   ];
+  const run = files.flatMap(
+    (file) => readPage(file).match(/(?<=\b(follow|repeat|watch|readCommands)\(')[a-z]+/g) ?? [],
+  );
   expect(new Set(BLOCKS.map(({ name }) => name))).toEqual(new Set(run));
 });
 

@@ -1,0 +1,20 @@
+import type { RepairedEtcd } from './etcd.ts';
+
+/** Creates a Role and its RoleBinding. `rule` and `subject` are flags of kubectl. */
+export async function grant(etcd: RepairedEtcd, name: string, rule: readonly string[], subject: string): Promise<void> {
+  await etcd.kubectl('create', 'role', name, ...rule);
+  await etcd.kubectl('create', 'rolebinding', name, `--role=${name}`, subject);
+}
+
+/** Turns on etcd's authentication, and gives etcd-guard the password of root in the Secret etcd-login. */
+export async function enableAuthentication(etcd: RepairedEtcd, password: string): Promise<void> {
+  const pod = `${etcd.name}-0`;
+  await etcd.etcdctl(pod, ['user', 'add', `root:${password}`]);
+  await etcd.etcdctl(pod, ['user', 'grant-role', 'root', 'root']);
+  const secret = { metadata: { name: 'etcd-login' }, stringData: { username: 'root', password } };
+  await etcd.cluster.request('POST', `${etcd.path}/secrets`, secret);
+  const rule = ['--verb=get', '--resource=secrets', '--resource-name=etcd-login'];
+  await grant(etcd, 'login', rule, '--serviceaccount=etcd-guard:etcd-guard');
+  await etcd.etcdctl(pod, ['auth', 'enable']);
+  await etcd.patchGuard({ members: { auth: { secretName: 'etcd-login' } } });
+}

@@ -1,0 +1,68 @@
+// Each installation ends with a healthy, guarded etcd that has deletion protection and the batch `first`.
+import type { KubernetesObject } from '@kubernetes/client-node';
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { ROOT, run } from '../driver/programs.ts';
+import { getScope } from '../driver/scope.ts';
+import type { RepairedEtcd } from './etcd.ts';
+import { writeKeys } from './keys.ts';
+import { apply, findEtcdImage, isGuard, isStatefulSet, readManifests, render } from './manifests.ts';
+import { readCommands } from './page.ts';
+import { settle } from './protection.ts';
+import { applyVariant, type Variant } from './variant.ts';
+
+/** Installs deploy/etcd. */
+export async function install(etcd: RepairedEtcd, variant: Variant = {}): Promise<void> {
+  await installKustomization(etcd, 'deploy/etcd', variant);
+}
+
+export async function installWithTls(etcd: RepairedEtcd, variant: Variant = {}): Promise<void> {
+  etcd.etcdctlFlags.push(...readCommands('tls').split(' '));
+  await makeCertificates(etcd, 'authority');
+  await installKustomization(etcd, 'deploy/overlays/etcd/tls', variant);
+}
+
+/** Installs test/fixtures/store.yaml. */
+export async function installStore(etcd: RepairedEtcd): Promise<void> {
+  const certificate = ['--cert=/pki/tls.crt', '--key=/pki/tls.key'];
+  etcd.etcdctlFlags.push('--endpoints=https://127.0.0.1:4001', ...certificate, '--insecure-skip-tls-verify');
+  await makeCertificates(etcd, 'authority');
+  const objects = readManifests('test/fixtures/store.yaml', { ETCD_IMAGE: await findEtcdImage(etcd) });
+  chooseImage(objects);
+  await start(etcd, [...objects, ...readManifests('deploy/etcd/components/tls/secrets-role.yaml')]);
+}
+
+async function installKustomization(etcd: RepairedEtcd, directory: string, variant: Variant): Promise<void> {
+  const objects = await render(directory, etcd.namespace);
+  const set = objects.find(isStatefulSet)?.spec;
+  assert.ok(set, `${directory} has no StatefulSet`);
+  chooseImage(objects);
+  applyVariant(set, variant);
+  if (variant.scripted) await createScripts(etcd);
+  await start(etcd, objects);
+}
+
+function chooseImage(objects: readonly KubernetesObject[]): void {
+  const image = process.env['ETCD_IMAGE'];
+  if (!image) return;
+  for (const container of objects.find(isStatefulSet)?.spec?.template.spec?.containers ?? []) {
+    if (container.name !== 'sidecar') Object.assign(container, { image, imagePullPolicy: 'Never' });
+  }
+}
+
+async function start(etcd: RepairedEtcd, objects: readonly KubernetesObject[]): Promise<void> {
+  for (const { spec } of objects.filter(isGuard)) spec.policy = { ...spec.policy, deletionProtection: true };
+  await apply(etcd, objects);
+  await settle(etcd);
+  await writeKeys(etcd, 'first');
+}
+
+export async function createScripts(etcd: RepairedEtcd): Promise<void> {
+  await etcd.kubectl('create', 'configmap', 'scripts', '--from-file=test/fixtures/repairs');
+}
+
+/** Creates or replaces the Secrets. Each name of an authority stands for another CA. */
+export async function makeCertificates({ namespace }: RepairedEtcd, authority: string): Promise<void> {
+  const script = join(ROOT, 'deploy/etcd/components/tls/make-certificates.sh');
+  await run(script, [join(getScope().directory, authority)], { env: { NAMESPACE: namespace } });
+}

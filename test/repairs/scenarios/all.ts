@@ -1,0 +1,39 @@
+import type { Scenario } from '../scenario.ts';
+import { colleague, context, crashing, deleted, silent } from './disturbances.ts';
+import { digests, pull, tools } from './images.ts';
+import { earlier, interrupted, previous } from './interruptions.ts';
+import { ordered, wal } from './layouts.ts';
+import { credentials, members } from './maintenance.ts';
+import { killed, snapshot, stale, volumes } from './outages.ts';
+import { passwordless, quota, replaced, split } from './refusals.ts';
+import { hook, recovery, unannounced } from './scripts.ts';
+
+/** The longest first, so that a run does not end with one that is left alone. */
+export const SCENARIOS: readonly Scenario[] = [
+  interrupted,
+  crashing,
+  snapshot,
+  earlier,
+  unannounced,
+  members,
+  volumes,
+  stale,
+  wal,
+  credentials,
+  killed,
+  replaced,
+  silent,
+  previous,
+  colleague,
+  split,
+  hook,
+  ordered,
+  pull,
+  tools,
+  digests,
+  passwordless,
+  quota,
+  context,
+  deleted,
+  recovery,
+];

@@ -1,0 +1,111 @@
+// A restore is interrupted, and then finished or undone, also by a later release.
+import assert from 'node:assert/strict';
+import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { isTerminating } from '../../driver/pods.ts';
+import { attempt, ROOT, run } from '../../driver/programs.ts';
+import { getScope } from '../../driver/scope.ts';
+import { waitUntil } from '../../driver/wait.ts';
+import { FIRST_OF_0_4, LAST_OF_0_3 } from '../../harness/programs/earlier-program.ts';
+import { deletePodBefore, failAt, interruptAfter, type Fault } from '../faults.ts';
+import { install } from '../install.ts';
+import { checkKeys, writeKeys } from '../keys.ts';
+import { awaitObjects, describeObjects } from '../objects.ts';
+import { DONE, forceFrom, forceSnapshot, Restore, UNCHANGED, UNDO, UNFINISHED } from '../restore.ts';
+import type { Scenario } from '../scenario.ts';
+
+const FAIL_LAST_SWAP = failAt('*etcd-2*" move "*.before-*');
+const INTERRUPT_STOP = interruptAfter('*"patch pod etcd-1"*');
+
+export const interrupted: Scenario = {
+  name: 'interrupted',
+  summary: 'a restore and its undo are interrupted after each step',
+  keeps: ['first', 'later'],
+  async run({ etcd, restore, page }) {
+    const expect = (code: number, text: RegExp, fault: Fault): Promise<string> =>
+      restore.expect(code, text, forceSnapshot('saved.db'), { fault });
+    await install(etcd);
+    await page.follow('save', { POD: 'etcd-0', FILE: 'saved.db' });
+    await writeKeys(etcd, 'later');
+    const before = await describeObjects(etcd);
+
+    await expect(UNCHANGED, /has not changed etcd/, interruptAfter('*etcd-0*" receive /"*'));
+    await expect(UNFINISHED, /members are stopped/, interruptAfter(`*"patch statefulset"*'"swap '*`));
+    await expect(UNFINISHED, /members are stopped/, INTERRUPT_STOP);
+    await expect(UNFINISHED, /members are stopped/, FAIL_LAST_SWAP);
+    // The new pod starts on the old data.
+    await expect(UNFINISHED, /etcd-2 was deleted/, deletePodBefore('*etcd-2*" unpack "*', etcd.namespace, 'etcd-2'));
+    await waitUntil('the new etcd-2 runs', async () => {
+      const pod = await etcd.readPod('etcd-2');
+      return pod.status?.phase === 'Running' && !isTerminating(pod);
+    });
+    await expect(UNFINISHED, /have the restored data/, interruptAfter(`*"patch statefulset"*'"check '*`));
+    await expect(UNFINISHED, /have the restored data/, interruptAfter('*"patch pod etcd-0"*'));
+    await page.follow('snapshot', { FILE: 'saved.db' });
+    await checkKeys(etcd, ['first']);
+    await awaitObjects(etcd, before);
+
+    await restore.expect(UNFINISHED, /Run --undo again/, UNDO, { fault: failAt('*etcd-1*" move "*.undone-*') });
+    await restore.expect(DONE, /Undone/, UNDO);
+    await awaitObjects(etcd, before);
+  },
+};
+
+/** Returns a directory with the files of this commit. */
+async function checkOut(commit: string): Promise<string> {
+  const directory = join(getScope().directory, commit);
+  const archive = `${directory}.tar`;
+  const { exitCode } = await attempt('git', ['archive', `--output=${archive}`, commit]);
+  assert.ok(exitCode === 0, 'this scenario needs the history: git fetch --unshallow');
+  mkdirSync(directory);
+  await run('tar', ['-xf', archive, '-C', directory]);
+  return directory;
+}
+
+export const earlier: Scenario = {
+  name: 'earlier',
+  summary: 'restores by the script of an earlier release are undone and finished',
+  keeps: ['first'],
+  async run({ etcd, terminal, restore }) {
+    // The last release whose restore was a shell script.
+    const release = new Restore(etcd, terminal, await checkOut(LAST_OF_0_3));
+    await install(etcd);
+    const before = await describeObjects(etcd);
+
+    await release.expect(DONE, /Restored/, forceFrom('etcd-0'));
+    await terminal.paste(`mv ${etcd.namespace}-etcd-0-*.db saved.db`);
+    await writeKeys(etcd, 'undone');
+    await restore.expect(DONE, /Undone/, UNDO);
+    await checkKeys(etcd, ['first']);
+
+    const flags = forceSnapshot('saved.db');
+    await writeKeys(etcd, 'later');
+    await release.expect(UNFINISHED, /UNFINISHED/, flags, { fault: failAt('*etcd-2*"sh swap "*') });
+    await restore.expect(DONE, /Restored/, flags);
+    await release.expect(UNFINISHED, /UNFINISHED/, flags, { fault: interruptAfter('*annotate*=check*') });
+    await restore.expect(DONE, /Restored/, flags);
+    await awaitObjects(etcd, before);
+  },
+};
+
+export const previous: Scenario = {
+  name: 'previous',
+  summary: 'restores by an earlier release in TypeScript are finished and undone',
+  keeps: ['first'],
+  async run({ etcd, terminal, restore }) {
+    // The last release that moved all data through this machine.
+    const checkout = await checkOut(FIRST_OF_0_4);
+    // It gets our packages. With another lock file, its script would install packages through the link.
+    copyFileSync(join(ROOT, 'package-lock.json'), join(checkout, 'package-lock.json'));
+    symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
+    const release = new Restore(etcd, terminal, checkout);
+    await install(etcd);
+    const before = await describeObjects(etcd);
+
+    await release.expect(UNFINISHED, /UNFINISHED/, forceFrom('etcd-0'), { fault: FAIL_LAST_SWAP });
+    await restore.expect(DONE, /Restored/, forceFrom('etcd-0'));
+    await release.expect(UNFINISHED, /UNFINISHED/, forceFrom('etcd-0'), { fault: INTERRUPT_STOP });
+    await restore.expect(DONE, /Undone/, UNDO);
+    await awaitObjects(etcd, before);
+  },
+};
