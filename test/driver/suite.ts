@@ -31,9 +31,24 @@ export interface Suite {
 
 export class UsageError extends Error {}
 
+/** Ends the run before its first scenario, with an exit code that has a meaning of its own. */
+export class ExitError extends Error {
+  readonly exitCode: number;
+
+  constructor(exitCode: number, message: string) {
+    super(message);
+    this.exitCode = exitCode;
+  }
+}
+
 export const print = (line: string): unknown => process.stdout.write(`${line}\n`);
-const getMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 const getSecondsSince = (startMs: number): number => Math.round((performance.now() - startMs) / 1000);
+
+/** The cause of a wait that timed out says what was missing. */
+function getMessage(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.cause === undefined ? error.message : `${error.message}: ${getMessage(error.cause)}`;
+}
 
 /** Returns the scenarios of these names, or all if there is no name. */
 export function choose<T extends { readonly name: string }>(all: readonly T[], names: readonly string[]): readonly T[] {
@@ -74,9 +89,8 @@ export async function runSuite(suite: Suite): Promise<never> {
   const work = async (): Promise<number> => runPlan(await suite.plan(args), directory, interrupt.signal);
   const code = await runInScope(directory, work).catch((error: unknown) => reportError(error, suite));
   const exitCode = codeOfSignal ?? code;
-  if (exitCode === EXIT.usage || (exitCode === EXIT.passed && !process.env['KEEP_LOG'])) {
-    rmSync(directory, { recursive: true });
-  }
+  const keepsLogs = code === EXIT.failed || codeOfSignal !== undefined || process.env['KEEP_LOG'];
+  if (!keepsLogs) rmSync(directory, { recursive: true });
   process.exit(exitCode);
 }
 
@@ -84,6 +98,7 @@ function reportError(error: unknown, { usage }: Suite): number {
   const isFromParseArgs = error instanceof Error && 'code' in error && String(error.code).startsWith('ERR_PARSE_ARGS');
   const isMisuse = isFromParseArgs || error instanceof UsageError;
   process.stderr.write(`${getMessage(error)}\n${isMisuse ? `\n${usage}\n` : ''}`);
+  if (error instanceof ExitError) return error.exitCode;
   return isMisuse ? EXIT.usage : EXIT.failed;
 }
 

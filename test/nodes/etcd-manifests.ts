@@ -1,8 +1,5 @@
-import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
 import { stringify } from 'yaml';
-import { ROOT } from '../driver/programs.ts';
-import { getScope } from '../driver/scope.ts';
+import { writeKustomization } from '../driver/kustomization.ts';
 
 /** How an etcd differs from deploy/etcd with one member on each node. */
 export interface EtcdVariant {
@@ -44,18 +41,12 @@ function chooseImage(): object[] {
   return [{ target: { kind: 'StatefulSet' }, patch }];
 }
 
-/** Writes a kustomization of etcd for a namespace, and returns its folder. */
-export function writeKustomization(namespace: string, { withoutBudget }: EtcdVariant): string {
-  const folder = join(realpathSync(getScope().directory), 'etcd');
-  // kustomize takes no absolute paths.
-  const locate = (path: string): string => relative(folder, join(ROOT, path));
-  const kustomization = {
+/** Writes a kustomization of etcd for a namespace, and returns its directory. */
+export function writeEtcdManifests(namespace: string, { withoutBudget }: EtcdVariant): string {
+  return writeKustomization({
     namespace,
-    resources: [locate('deploy/overlays/etcd/auto-protect')],
-    components: [locate('deploy/etcd/components/one-per-node')],
+    resources: ['deploy/overlays/etcd/auto-protect'],
+    components: ['deploy/etcd/components/one-per-node'],
     patches: [SHORT_TOLERATIONS, ...chooseImage(), ...(withoutBudget ? [NO_BUDGET] : [])],
-  };
-  mkdirSync(folder);
-  writeFileSync(join(folder, 'kustomization.yaml'), stringify(kustomization));
-  return folder;
+  });
 }

@@ -5,7 +5,7 @@ import { kubectl } from '../driver/programs.ts';
 import { defer } from '../driver/scope.ts';
 import type { Task } from '../driver/suite.ts';
 import { Writer } from '../driver/writer.ts';
-import { writeKustomization } from './etcd-manifests.ts';
+import { writeEtcdManifests } from './etcd-manifests.ts';
 import { GuardOnNodes } from './guard.ts';
 import type { Nodes } from './nodes.ts';
 import { awaitProtection } from './protection.ts';
@@ -59,7 +59,7 @@ async function prepare(stage: Stage, { withoutGuard, etcd: variant = {} }: Scena
     await guard.install();
     await guard.spreadReplicas();
   }
-  await kubectl('apply', '-k', writeKustomization(etcd.namespace, variant));
+  await kubectl('apply', '-k', writeEtcdManifests(etcd.namespace, variant));
   await etcd.admitApiServer();
   await etcd.awaitMembers();
   writer.start();

@@ -1,0 +1,77 @@
+import type { V1Namespace } from '@kubernetes/client-node';
+import { kubectl, run } from '../../driver/programs.ts';
+import { waitUntil } from '../../driver/wait.ts';
+import { awaitEvent, awaitNone, awaitProtected, deleteFollower, expectLeaderKept } from '../checks.ts';
+import { applyEtcdWithTls, AUTO_PROTECT, installChart, READ_SECRETS } from '../installations.ts';
+import type { Scenario, Stage } from '../scenario.ts';
+
+const LABEL = 'etcd-guard.io/protect';
+
+async function expectProtected(stage: Stage): Promise<void> {
+  await awaitProtected(stage);
+  await expectLeaderKept(stage);
+}
+
+async function allowSecrets(stage: Stage): Promise<void> {
+  await applyEtcdWithTls(stage, 'unprotected');
+  await installChart();
+  await awaitEvent(stage, 'reason=NeedsSecrets');
+  const upgrade = ['upgrade', 'etcd-guard', 'deploy/chart', '-n', 'etcd-guard', '--wait', '--reset-then-reuse-values'];
+  await run('helm', [...upgrade, ...READ_SECRETS]);
+  await awaitEvent(stage, 'reason=AutoProtected');
+  await expectProtected(stage);
+  await deleteFollower(stage);
+}
+
+async function optOutAndIn(stage: Stage): Promise<void> {
+  await kubectl('label', 'statefulset', 'etcd', '-n', 'etcd', `${LABEL}=disabled`);
+  await awaitNone('etcdguards');
+  await kubectl('label', 'statefulset', 'etcd', '-n', 'etcd', `${LABEL}-`);
+  await expectProtected(stage);
+}
+
+async function removeLabel(stage: Stage): Promise<void> {
+  await kubectl('label', 'namespace', 'etcd', `${LABEL}-`);
+  await waitUntil('the label is back', async () => {
+    const { metadata } = await stage.cluster.request<V1Namespace>('GET', stage.etcd.path);
+    return metadata?.labels?.[LABEL] === 'auto';
+  });
+  await expectProtected(stage);
+}
+
+async function scaleToZeroAndBack(stage: Stage): Promise<void> {
+  await kubectl('scale', 'statefulset', 'etcd', '-n', 'etcd', '--replicas=0');
+  await awaitNone('pods');
+  await kubectl('scale', 'statefulset', 'etcd', '-n', 'etcd', '--replicas=3');
+  await expectProtected(stage);
+}
+
+export const AUTO_PROTECT_SCENARIOS: readonly Scenario[] = [
+  {
+    name: 'auto-protect-tls',
+    purpose: 'auto-protect protects an etcd with TLS once it may read Secrets',
+    needsPolicies: true,
+    run: allowSecrets,
+  },
+  {
+    name: 'opt-out',
+    purpose: 'a StatefulSet opts out of auto-protect, and opts in again',
+    installation: AUTO_PROTECT,
+    needsPolicies: true,
+    run: optOutAndIn,
+  },
+  {
+    name: 'namespace-label',
+    purpose: "auto-protect puts the namespace's label back",
+    installation: AUTO_PROTECT,
+    needsPolicies: true,
+    run: removeLabel,
+  },
+  {
+    name: 'scale-to-zero',
+    purpose: 'auto-protect lets etcd stop and start',
+    installation: AUTO_PROTECT,
+    needsPolicies: true,
+    run: scaleToZeroAndBack,
+  },
+];

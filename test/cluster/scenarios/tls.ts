@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { kubectl } from '../../driver/programs.ts';
+import { awaitProtected, deleteFollower, expectLeaderKept, readRoles } from '../checks.ts';
+import { applyEtcdWithTls, KUSTOMIZE, uninstallGuard } from '../installations.ts';
+import type { Scenario } from '../scenario.ts';
+
+export const TLS: Scenario = {
+  name: 'tls',
+  purpose: "etcd's namespace is deleted, etcd comes back with TLS, and etcd-guard is uninstalled",
+  installation: KUSTOMIZE,
+  changesInstallation: true,
+  async run(stage) {
+    await kubectl('delete', 'namespace', 'etcd', '--timeout=5m');
+    await applyEtcdWithTls(stage, 'protected');
+    await awaitProtected(stage);
+    await expectLeaderKept(stage);
+    await deleteFollower(stage);
+
+    const { leader } = await readRoles(stage);
+    await uninstallGuard();
+    await kubectl('delete', 'pod', '-n', 'etcd', leader, '--dry-run=server');
+    assert.equal(await kubectl('get', 'roles,rolebindings', '-n', 'etcd', '-o', 'name'), '');
+    assert.equal(await kubectl('get', 'namespaces', '-l', 'etcd-guard.io/protect', '-o', 'name'), '');
+  },
+};
