@@ -31,21 +31,27 @@ export async function awaitGuardReady(stage: Stage): Promise<void> {
   });
 }
 
+async function expectRolledOut({ cluster, etcd }: Stage): Promise<void> {
+  const { metadata, status } = await cluster.request<V1StatefulSet>('GET', etcd.statefulSetPath);
+  assert.equal(status?.observedGeneration, metadata?.generation, 'the StatefulSet has an old status');
+  assert.equal(status?.readyReplicas, MEMBERS.length, 'not all pods are Ready');
+  assert.equal(status.currentRevision, status.updateRevision, 'the rollout has not ended');
+  assert.equal(listLivePods(etcd).length, MEMBERS.length, 'a pod is being deleted');
+}
+
 /** Waits until all pods are Ready and of one revision, and etcd-guard sees a leader and three healthy voters. */
-export async function awaitSteady({ cluster, platform, etcd }: Stage): Promise<void> {
+export async function awaitSteady(stage: Stage): Promise<void> {
+  const { cluster, platform, etcd } = stage;
   const budgetPath = `/apis/${platform.budgetVersion}/namespaces/etcd/poddisruptionbudgets/etcd`;
   await waitUntil('etcd is steady', async () => {
-    const { metadata, status } = await cluster.request<V1StatefulSet>('GET', etcd.statefulSetPath);
-    assert.equal(status?.observedGeneration, metadata?.generation, 'the StatefulSet has an old status');
-    assert.equal(status?.readyReplicas, MEMBERS.length, 'not all pods are Ready');
-    assert.equal(status.currentRevision, status.updateRevision, 'the rollout has not ended');
-    const seen = (await etcd.readGuard())?.status;
-    const isHealthy = seen?.leader && seen.voters === MEMBERS.length && seen.healthyVoters === MEMBERS.length;
-    assert.ok(isHealthy, `etcd-guard sees ${seen?.healthyVoters} of ${seen?.voters} healthy, leader: ${seen?.leader}`);
+    await expectRolledOut(stage);
+    const { leader, voters, healthyVoters } = (await etcd.readGuard())?.status ?? {};
+    const isHealthy = leader && voters === MEMBERS.length && healthyVoters === MEMBERS.length;
+    assert.ok(isHealthy, `etcd-guard sees ${healthyVoters} of ${voters} healthy, leader: ${leader}`);
     // The API server checks an eviction against the PDB after etcd-guard has allowed it.
     const budget = await cluster.request<V1PodDisruptionBudget>('GET', budgetPath);
     assert.ok(budget.status?.disruptionsAllowed, 'the PDB allows no disruption');
-    return listLivePods(etcd).length === MEMBERS.length;
+    return true;
   });
 }
 
