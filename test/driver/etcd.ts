@@ -57,6 +57,7 @@ export class Etcd {
     await this.cluster.apply(`/apis/networking.k8s.io/v1/namespaces/${this.namespace}/networkpolicies/api-server`, {
       apiVersion: 'networking.k8s.io/v1',
       kind: 'NetworkPolicy',
+      metadata: { name: 'api-server' },
       spec: {
         podSelector: { matchLabels: { 'app.kubernetes.io/name': 'etcd' } },
         ingress: [{ from, ports: [{ port: 2379, protocol: 'TCP' }] }],

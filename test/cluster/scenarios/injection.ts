@@ -49,6 +49,7 @@ async function readInjectedFile(stage: Stage): Promise<void> {
   await cluster.apply(`/apis/etcd-guard.io/v1alpha1/namespaces/${NAMESPACE}/etcdguards/hello`, {
     apiVersion: 'etcd-guard.io/v1alpha1',
     kind: 'EtcdGuard',
+    metadata: { name: 'hello' },
     spec: {
       selector: { matchLabels: { app: 'hello' } },
       inject: { files: [{ configMap: 'hello', mountPath: '/etc/config' }] },
