@@ -59,9 +59,10 @@ export async function awaitSteady(stage: Stage): Promise<void> {
 export async function awaitProtected(stage: Stage): Promise<void> {
   await awaitSteady(stage);
   await waitUntil('API servers call etcd-guard', async () => {
-    const path = `${stage.etcd.path}/pods/${(await readRoles(stage)).leader}?dryRun=All`;
+    const { leader } = await readRoles(stage);
+    const path = `${stage.etcd.path}/pods/${leader}?dryRun=All`;
     const answer = await stage.cluster.request('DELETE', path).then(() => 'the deletion is allowed', String);
-    assert.match(answer, /denied the request: /);
+    assert.ok(answer.includes(`denied the request: ${leader} leads`), answer);
     return true;
   });
 }
@@ -96,6 +97,7 @@ export async function readLiveUid({ cluster, etcd }: Stage, member: string): Pro
 
 /** Throws unless exactly that many of the pods with these uids are still there. */
 export async function expectSurvivors(stage: Stage, uids: readonly string[], count: number): Promise<void> {
+  assert.ok(uids.length > 0, 'there were no earlier pods');
   const live = await Promise.all(MEMBERS.map((member) => readLiveUid(stage, member)));
   const { length } = uids.filter((uid) => live.includes(uid));
   assert.ok(length === count, `${length} of the earlier pods are still there, not ${count}`);
@@ -136,6 +138,12 @@ export async function deleteFollower(stage: Stage): Promise<void> {
 export async function awaitNone(types: string): Promise<void> {
   const isEmpty = async (): Promise<boolean> => (await kubectl('get', types, '-n', 'etcd', '-o', 'name')) === '';
   await waitUntil(`there are no ${types}`, isEmpty, { intervalMs: 1_000 });
+}
+
+/** Writes a key through the Service that etcd's clients use. */
+export async function putThroughService(key: string, value: string): Promise<void> {
+  const put = ['etcdctl', '--endpoints=http://etcd-client:2379', 'put', key, value];
+  await kubectl('exec', '-n', 'etcd', 'etcd-0', '--', ...put);
 }
 
 export async function awaitEvent({ cluster, etcd }: Stage, selector: string): Promise<void> {

@@ -64,13 +64,22 @@ export async function uninstallGuard(): Promise<void> {
   await run('scripts/uninstall.sh', []);
 }
 
-/** Removes whatever a scenario may have installed, wherever it has stopped. */
+function toDeletion(...words: readonly string[]): () => Promise<unknown> {
+  return () => kubectl('delete', ...words, '--ignore-not-found');
+}
+
+/** Removes whatever a scenario may have installed, wherever it has stopped. A step that fails does not stop the others. */
 export async function removeAll(): Promise<void> {
-  await kubectl('delete', '-f', 'deploy/example-prometheus.yaml', '--ignore-not-found', '--wait=false');
-  await uninstallGuard();
-  await kubectl('delete', 'pod', 'e2e-elsewhere', '-n', 'default', '--ignore-not-found', '--grace-period=1');
-  await kubectl('delete', 'namespace', 'etcd', 'e2e-injection', '--ignore-not-found', '--wait=false');
-  // Members that stop together use up their grace period.
-  await kubectl('delete', 'pods', '--all', '-n', 'etcd', '--grace-period=1', '--wait=false');
-  await kubectl('delete', 'namespace', 'etcd', 'e2e-injection', '--ignore-not-found');
+  const steps = [
+    toDeletion('-f', 'deploy/example-prometheus.yaml', '--wait=false'),
+    uninstallGuard,
+    toDeletion('pod', 'e2e-elsewhere', '-n', 'default', '--grace-period=1'),
+    toDeletion('namespace', 'etcd', 'e2e-injection', '--wait=false'),
+    // Members that stop together use up their grace period.
+    toDeletion('pods', '--all', '-n', 'etcd', '--grace-period=1', '--wait=false'),
+    toDeletion('namespace', 'etcd', 'e2e-injection'),
+  ];
+  const errors: unknown[] = [];
+  for (const step of steps) await step().catch((error: unknown) => errors.push(error));
+  if (errors.length > 0) throw errors[0];
 }

@@ -32,7 +32,7 @@ const USAGE = `Tests etcd-guard on a whole cluster with real etcd. It installs b
                    the namespaces etcd, etcd-guard and e2e-injection
   --image IMAGE    etcd-guard's image, with a tag or a digest, if the nodes lack the one that deploy/webhook names
   --tutorial       the same as the scenario tutorial
-  --keep           stop at the first failure, and leave the last scenario's installation in place
+  --keep           stop at the first failure, and don't clean up after it
 
 Scenarios (by default, all). Those with * need Kubernetes 1.30 or newer:
 

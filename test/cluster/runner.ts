@@ -13,7 +13,7 @@ import type { Platform } from './platform.ts';
 import type { Scenario, Stage } from './scenario.ts';
 
 interface Options {
-  /** Leaves the installation after the last scenario, or after one that fails. */
+  /** Leaves the installation after a failure or a signal. */
   readonly keep: boolean;
 }
 
@@ -21,13 +21,14 @@ interface Options {
 export class Runner {
   readonly #shared: Omit<Stage, 'etcd'>;
   readonly #options: Options;
-  #isInstalled = false;
+  /** `reusable` is an installation that the next scenario asks for. */
+  #state: 'empty' | 'used' | 'reusable' = 'empty';
 
   private constructor(shared: Omit<Stage, 'etcd'>, options: Options) {
     this.#shared = shared;
     this.#options = options;
-    // After a signal between two scenarios that share an installation.
-    defer(() => this.#isInstalled && !options.keep && removeAll());
+    // After a cleanup that failed, or a signal between two scenarios that share an installation.
+    defer(() => this.#state !== 'empty' && !options.keep && removeAll());
   }
 
   static async create(cluster: Cluster, platform: Platform, options: Options): Promise<Runner> {
@@ -48,14 +49,15 @@ export class Runner {
     const isReusable = scenario.installation && !scenario.changesInstallation;
     let hasPassed = false;
     defer(async () => {
-      if (hasPassed && isReusable && scenario.installation === next?.installation) return;
-      if (this.#options.keep && !(hasPassed && next)) print(`the installation of ${scenario.name} is kept`);
+      if (hasPassed && isReusable && scenario.installation === next?.installation) this.#state = 'reusable';
+      else if (this.#options.keep && !hasPassed) print(`the installation of ${scenario.name} is kept`);
       else await this.#remove();
     });
 
     const play = async (): Promise<string | void> => {
-      const isFresh = !this.#isInstalled;
-      this.#isInstalled = true;
+      if (this.#state === 'used') await this.#remove();
+      const isFresh = this.#state === 'empty';
+      this.#state = 'used';
       if (isFresh) await scenario.installation?.(stage);
       return scenario.run(stage);
     };
@@ -65,8 +67,8 @@ export class Runner {
   }
 
   async #remove(): Promise<void> {
-    this.#isInstalled = false;
     await removeAll();
+    this.#state = 'empty';
     await this.#shared.awaitNothingLeft();
   }
 }

@@ -69,10 +69,10 @@ export class Cluster {
     const { signal } = ended;
     let version = '0';
     const record = (line: string): void => {
-      const { type, object }: { type?: string; object?: V1Pod } = JSON.parse(line);
-      version = object?.metadata?.resourceVersion ?? '0';
+      const { type, object } = parseEvent(line);
+      version = object.metadata?.resourceVersion ?? '0';
       // After an error, the next watch begins with all pods.
-      if (type === 'ERROR' || object === undefined) pods.clear();
+      if (type === 'ERROR') pods.clear();
       else if (type === 'DELETED') pods.delete(object.metadata?.name);
       else pods.set(object.metadata?.name, object);
     };
@@ -99,6 +99,15 @@ export class ApiError extends Error {
   constructor(request: string, status: number, body: string) {
     super(`${request}: ${status} ${body}`);
     this.status = status;
+  }
+}
+
+function parseEvent(line: string): { readonly type: string; readonly object: V1Pod } {
+  try {
+    return JSON.parse(line);
+  } catch {
+    // The connection broke within a line.
+    return { type: 'ERROR', object: {} };
   }
 }
 

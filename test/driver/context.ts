@@ -39,8 +39,12 @@ async function pin(program: string, words: readonly string[]): Promise<void> {
   defer(() => rmSync(directory, { recursive: true }));
   process.env['KUBECONFIG'] = join(directory, 'config');
   writeFileSync(process.env['KUBECONFIG'], kubeconfig);
-  delete process.env['KUBECTL'];
-  addToPath('kubectl', `exec ${[program, ...omitChoiceOfContext(words)].map(quote).join(' ')} "$@"`);
+  for (const name of Object.keys(process.env)) {
+    if (name === 'KUBECTL' || name.startsWith('HELM_KUBE')) delete process.env[name];
+  }
+  // With the former PATH, since the program may itself run `kubectl`.
+  const command = [program, ...omitChoiceOfContext(words)].map(quote).join(' ');
+  addToPath('kubectl', `PATH=${quote(process.env['PATH'] ?? '')} exec ${command} "$@"`);
 }
 
 /** The pinned kubeconfig replaces these flags. Others, such as `--as`, are not part of it. */

@@ -15,7 +15,7 @@ export interface RunOptions {
   readonly input?: string | Promise<string>;
   /** Ends the program, as the end of the scenario does. */
   readonly signal?: AbortSignal;
-  /** Only ends a program that hangs. By default 15 minutes; 0 is no limit. */
+  /** Only kills a program that hangs. By default 15 minutes; 0 is no limit. */
   readonly timeoutMs?: number;
   /** The time between SIGTERM and SIGKILL. */
   readonly graceMs?: number;
@@ -114,7 +114,7 @@ export class Invocation {
       setTimeout(() => this.#abandon(), graceMs).unref();
     };
     const signals = [getScope().signal, ...(signal ? [signal] : [])];
-    const timer = timeoutMs > 0 ? setTimeout(terminate, timeoutMs) : undefined;
+    const timer = timeoutMs > 0 ? setTimeout(() => this.#abandon(), timeoutMs) : undefined;
     for (const one of signals) one.addEventListener('abort', terminate);
     if (signal?.aborted) terminate();
     this.#child.on('close', () => {

@@ -25,6 +25,14 @@ const TASKS: readonly Task[] = [
     },
   },
   {
+    name: 'crashes',
+    async run() {
+      deferEcho('cleaned up');
+      void Promise.reject(new Error('nobody waits for this'));
+      await run('sleep', ['600']);
+    },
+  },
+  {
     name: 'hangs',
     async run() {
       deferEcho('cleaned up');

@@ -70,7 +70,8 @@ export function runInNestedScope<T>(name: string, work: () => Promise<T>): Promi
   return result;
 }
 
-async function raceInterrupt<T>(work: () => Promise<T>, interrupt: AbortSignal | undefined): Promise<T> {
+/** Rejects as soon as the signal aborts, without waiting for the work. */
+export async function raceInterrupt<T>(work: () => Promise<T>, interrupt: AbortSignal | undefined): Promise<T> {
   interrupt?.throwIfAborted();
   const { promise: interrupted, reject } = Promise.withResolvers<never>();
   const onAbort = (): void => reject(interrupt?.reason);

@@ -52,6 +52,13 @@ test('a cleanup that fails fails the scenario, and the other cleanups run', asyn
   });
 });
 
+test('an uncaught error ends the run after its cleanup', async () => {
+  expect(await runSample(['crashes', 'passes'])).toMatchObject({
+    exitCode: 1,
+    lines: expect.arrayContaining(['cleaned up', '0 passed, 1 failed', 'the suite is cleaned up']),
+  });
+});
+
 test.each([
   ['SIGINT', 130],
   ['SIGTERM', 143],

@@ -4,7 +4,7 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { runInScope } from './scope.ts';
+import { raceInterrupt, runInScope } from './scope.ts';
 
 export const EXIT = { passed: 0, failed: 1, usage: 2 };
 
@@ -31,7 +31,7 @@ export interface Suite {
 
 export class UsageError extends Error {}
 
-/** Ends the run before its first scenario, with an exit code that has a meaning of its own. */
+/** Ends the run with an exit code that has a meaning of its own. */
 export class ExitError extends Error {
   readonly exitCode: number;
 
@@ -73,25 +73,30 @@ export async function runSuite(suite: Suite): Promise<never> {
     process.exit(EXIT.passed);
   }
   const directory = mkdtempSync(join(tmpdir(), 'etcd-guard-scenarios-'));
-  const interrupt = new AbortController();
-  setMaxListeners(0, interrupt.signal);
-  let codeOfSignal: number | undefined;
-  // Later signals are ignored: npm passes on the Ctrl-C that the terminal has already sent.
-  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(name, () => {
-      codeOfSignal ??= suite.exitCodeAfterSignal ?? 128 + constants.signals[name];
-      interrupt.abort(new Error('interrupted'));
-    });
-  }
-  // A terminal or a pipe that is gone must not end the cleanup.
-  process.stdout.on('error', () => {});
-
-  const work = async (): Promise<number> => runPlan(await suite.plan(args), directory, interrupt.signal);
-  const code = await runInScope(directory, work).catch((error: unknown) => reportError(error, suite));
-  const exitCode = codeOfSignal ?? code;
-  const keepsLogs = code === EXIT.failed || codeOfSignal !== undefined || process.env['KEEP_LOG'];
+  const interrupt = watchInterrupts(suite);
+  const work = async (): Promise<number> =>
+    runPlan(await raceInterrupt(() => suite.plan(args), interrupt), directory, interrupt);
+  const outcome = await runInScope(directory, work).catch((error: unknown) => reportError(error, suite));
+  const { reason }: { reason: unknown } = interrupt;
+  const exitCode = reason instanceof ExitError ? reason.exitCode : outcome;
+  const keepsLogs = exitCode === EXIT.failed || interrupt.aborted || process.env['KEEP_LOG'];
   if (!keepsLogs) rmSync(directory, { recursive: true });
   process.exit(exitCode);
+}
+
+/** Returns a signal that aborts with an ExitError in place of each event that would end this process without a cleanup. */
+function watchInterrupts({ exitCodeAfterSignal }: Suite): AbortSignal {
+  const interrupt = new AbortController();
+  setMaxListeners(0, interrupt.signal);
+  // Later signals are ignored: npm passes on the Ctrl-C that the terminal has already sent.
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    const exitCode = exitCodeAfterSignal ?? 128 + constants.signals[name];
+    process.on(name, () => interrupt.abort(new ExitError(exitCode, 'interrupted')));
+  }
+  process.on('uncaughtException', (error) => interrupt.abort(new ExitError(EXIT.failed, inspect(error))));
+  // The terminal or the pipe may be gone.
+  process.stdout.on('error', () => {});
+  return interrupt.signal;
 }
 
 function reportError(error: unknown, { usage }: Suite): number {

@@ -61,7 +61,7 @@ async function applyAgain(etcd: JudgedEtcd): Promise<void> {
 async function withoutGuard(cluster: Cluster, work: () => Promise<unknown>): Promise<void> {
   const { spec } = await (guardScale ??= cluster.request<V1Scale>('GET', GUARD_SCALE));
   await runInNestedScope('outage', async () => {
-    defer(() => cluster.patch(GUARD_SCALE, { spec }));
+    defer(() => waitUntil('etcd-guard is scaled up', () => cluster.patch(GUARD_SCALE, { spec }).then(() => true)));
     await cluster.patch(GUARD_SCALE, { spec: { replicas: 0 } });
     // Otherwise the replicas would go on answering during their shutdown delay.
     const replicas = '/api/v1/namespaces/etcd-guard/pods?labelSelector=app.kubernetes.io/name=etcd-guard';

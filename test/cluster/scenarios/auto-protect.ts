@@ -2,7 +2,14 @@ import type { V1Namespace } from '@kubernetes/client-node';
 import { kubectl, run } from '../../driver/programs.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { awaitEvent, awaitNone, awaitProtected, deleteFollower, expectLeaderKept } from '../checks.ts';
-import { applyEtcdWithTls, AUTO_PROTECT, installChart, READ_SECRETS } from '../installations.ts';
+import {
+  applyEtcdWithTls,
+  applyGuard,
+  AUTO_PROTECT,
+  installChart,
+  READ_SECRETS,
+  uninstallGuard,
+} from '../installations.ts';
 import type { Scenario, Stage } from '../scenario.ts';
 
 const LABEL = 'etcd-guard.io/protect';
@@ -12,8 +19,12 @@ async function expectProtected(stage: Stage): Promise<void> {
   await expectLeaderKept(stage);
 }
 
+/** The uninstall of an earlier installation has removed this etcd's EtcdGuard, its label and its Role. */
 async function allowSecrets(stage: Stage): Promise<void> {
-  await applyEtcdWithTls(stage, 'unprotected');
+  await applyGuard(stage);
+  await applyEtcdWithTls(stage, 'protected');
+  await awaitProtected(stage);
+  await uninstallGuard();
   await installChart();
   await awaitEvent(stage, 'reason=NeedsSecrets');
   const upgrade = ['upgrade', 'etcd-guard', 'deploy/chart', '-n', 'etcd-guard', '--wait', '--reset-then-reuse-values'];

@@ -8,6 +8,8 @@ import {
   deleteFollower,
   expectKept,
   expectLeaderKept,
+  putThroughService,
+  readLiveUid,
   readRoles,
   replacePod,
 } from '../checks.ts';
@@ -55,24 +57,13 @@ export const DELETIONS: Scenario = {
   async run(stage) {
     const value = `written ${new Date().toISOString()}`;
     await awaitSteady(stage);
-    // Through the Service that etcd's clients use.
-    await kubectl(
-      'exec',
-      '-n',
-      'etcd',
-      'etcd-0',
-      '--',
-      'etcdctl',
-      '--endpoints=http://etcd-client:2379',
-      'put',
-      'story',
-      value,
-    );
+    await putThroughService('story', value);
 
     const counted = await countLeaderDenials(stage);
     await expectLeaderKept(stage);
     assert.ok((await countLeaderDenials(stage)) > counted, 'the denial of the leader was not counted');
-    await awaitEvent(stage, 'involvedObject.kind=Pod,reason=LeaderProtected');
+    const uid = await readLiveUid(stage, (await readRoles(stage)).leader);
+    await awaitEvent(stage, `involvedObject.uid=${uid},reason=LeaderProtected`);
 
     await deleteFollower(stage);
     await deleteBothFollowers(stage);

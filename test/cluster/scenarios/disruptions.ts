@@ -5,7 +5,7 @@ import { kubectl } from '../../driver/programs.ts';
 import { defer } from '../../driver/scope.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { Writer } from '../../driver/writer.ts';
-import { awaitSteady, expectSurvivors, listLivePods } from '../checks.ts';
+import { awaitSteady, expectSurvivors, listLivePods, putThroughService } from '../checks.ts';
 import { KUSTOMIZE } from '../installations.ts';
 import type { Scenario, Stage } from '../scenario.ts';
 
@@ -16,6 +16,7 @@ export async function underWrites(stage: Stage, work: (stage: Stage) => Promise<
   await writer.awaitWrite();
   const startMs = performance.now();
   await work(stage);
+  await waitUntil('the Service reaches etcd', () => putThroughService('after', 'the disruption').then(() => true));
   const summary = await writer.finish();
   const [fromMs, toMs] = writer.findLongestPause(startMs);
   return `${summary}; longest pause ${((toMs - fromMs) / 1000).toFixed(1)} s`;
