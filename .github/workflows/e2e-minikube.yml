@@ -1,6 +1,5 @@
-# The demo on a real cluster with current Kubernetes: from nothing, again on what is there; then what
-# the operating guide promises; and down.
-# minikube, kind, kubectl and docker are part of the runner's image.
+# The demo, and the scenarios of test/cluster, test/repairs and test/restore-judge, on minikube and on kind.
+# minikube, kind, kubectl, Helm and docker are part of the runner's image.
 name: Demo on a cluster
 
 on:
@@ -20,12 +19,13 @@ on:
       - scripts/e2e-release.sh
       - scripts/e2e-repairs.sh
       - scripts/lib/cluster-story.sh
-      - scripts/lib/tutorial.sh
       - scripts/minikube-demo.sh
-      - scripts/repairs/**
       - scripts/restore.sh
       - scripts/uninstall.sh
       - src/**
+      - test/cluster/**
+      - test/driver/**
+      - test/repairs/**
       - test/restore-judge/**
   schedule:
     - cron: '17 4 * * *'
@@ -46,17 +46,15 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - name: minikube
+          - tool: minikube
             flags: ''
             start: ''
-            context: etcd-guard
-          - name: kind
+          - tool: kind
             flags: --kind
             start: --config=.github/kind.yaml
-            context: kind-etcd-guard
-    name: ${{ matrix.name }}
+    name: demo on ${{ matrix.tool }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 45
     env:
       FLAGS: ${{ matrix.flags }}
       START_FLAGS: ${{ matrix.start }}
@@ -64,40 +62,90 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-          # The release is upgraded from an earlier commit.
-          fetch-depth: 0
       - name: From nothing
         run: scripts/minikube-demo.sh $FLAGS
-      - name: Again, on the cluster that is there
+      - name: Again, on the same cluster
         run: scripts/minikube-demo.sh $FLAGS
-      # What docs/tested-versions.md promises, on the image that the demo has loaded.
-      - name: Away, and all of it under load
-        env:
-          NAME: ${{ matrix.name }}
-          CONTEXT: ${{ matrix.context }}
-        run: |
-          export KUBECONFIG="$HOME/.cache/etcd-guard/$NAME.kubeconfig"
-          scripts/uninstall.sh
-          kubectl delete namespace etcd
-          scripts/e2e-cluster.sh --context "$CONTEXT" --keep
-      - name: A release, without the checkout
-        env:
-          NAME: ${{ matrix.name }}
-          CONTEXT: ${{ matrix.context }}
-        run: |
-          export KUBECONFIG="$HOME/.cache/etcd-guard/$NAME.kubeconfig"
-          scripts/e2e-release.sh --context "$CONTEXT"
-      - name: What the guard and etcd say
+      - name: Show the logs
         if: failure()
         env:
-          NAME: ${{ matrix.name }}
+          TOOL: ${{ matrix.tool }}
         run: |
-          export KUBECONFIG="$HOME/.cache/etcd-guard/$NAME.kubeconfig"
-          kubectl get all,pvc,events -n etcd-guard -o wide
-          kubectl get all,pvc,events,etcdguards -n etcd -o wide
+          export KUBECONFIG="$HOME/.cache/etcd-guard/$TOOL.kubeconfig"
           kubectl describe nodes
           kubectl logs -n etcd-guard -l app.kubernetes.io/name=etcd-guard --tail=200 --prefix
           kubectl logs -n etcd -l app.kubernetes.io/name=etcd --tail=100 --prefix
-      - name: Down
+      - name: Delete the cluster
         if: always()
         run: scripts/minikube-demo.sh $FLAGS --down
+
+  # Each part gets a cluster of its own, and should take no more than a third of the time limit.
+  scenarios:
+    strategy:
+      fail-fast: false
+      matrix:
+        tool: [minikube, kind]
+        part:
+          - name: etcd's pods
+            cluster: deletions drain etcd-rollout commands injected-file readiness-gate tls
+          - name: etcd-guard's pods
+            cluster: guard-rollout missing-image certificate guard-down
+          - name: auto-protect
+            cluster: auto-protect-tls opt-out namespace-label scale-to-zero deletion-protection tutorial
+          - name: judge
+            cluster: judge
+          - name: repairs 1
+            repairs: interrupted earlier volumes credentials silent split pull passwordless deleted
+          - name: repairs 2
+            repairs: crashing unannounced stale killed previous hook tools quota recovery
+          - name: repairs 3
+            repairs: snapshot members wal replaced colleague ordered digests context
+          - name: release
+            release: true
+    name: ${{ matrix.part.name }} on ${{ matrix.tool }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          # Earlier releases are built from the history.
+          fetch-depth: 0
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24.24.0
+          cache: npm
+      - run: npm ci
+      - name: Build the image
+        run: |
+          image="etcd-guard:$(node -p 'require("./package.json").version')"
+          docker buildx build --load --provenance=false --tag "$image" .
+          echo "IMAGE=$image" >>"$GITHUB_ENV"
+      - name: Create a cluster with minikube
+        if: matrix.tool == 'minikube'
+        run: |
+          minikube start -p e2e --container-runtime=containerd --cpus=max --memory=max
+          docker save "$IMAGE" | minikube -p e2e image load -
+      - name: Create a cluster with kind
+        if: matrix.tool == 'kind'
+        run: |
+          kind create cluster --name e2e --config .github/kind.yaml --wait 3m
+          kind load docker-image --name e2e "$IMAGE"
+      - name: Run the scenarios of test/cluster
+        if: matrix.part.cluster
+        env:
+          SCENARIOS: ${{ matrix.part.cluster }}
+        run: scripts/e2e-cluster.sh --context "$(kubectl config current-context)" $SCENARIOS
+      - name: Run the scenarios of test/repairs
+        if: matrix.part.repairs
+        env:
+          SCENARIOS: ${{ matrix.part.repairs }}
+        run: |
+          grep '^helm install ' README.md | sh
+          scripts/e2e-repairs.sh $SCENARIOS
+      - name: Use a release without the checkout
+        if: matrix.part.release
+        run: scripts/e2e-release.sh --context "$(kubectl config current-context)"
+      - name: Show the logs
+        if: failure()
+        run: tail -n 500 /tmp/etcd-guard-scenarios-*/log /tmp/etcd-guard-scenarios-*/*/log

@@ -13,7 +13,23 @@ permissions:
   contents: read
 
 jobs:
+  # Each part gets a cluster of its own, and should take no more than a third of the time limit.
   nodes:
+    strategy:
+      fail-fast: false
+      matrix:
+        part:
+          - name: drains
+            nodes: drains-unprotected drains-at-once drains-at-once-with-pdb drains-one-by-one
+          - name: rollouts
+            nodes: rollouts audit-mode
+          - name: outages
+            nodes: power-loss partition both-replicas-lost restart-all
+          - name: repairs with spare nodes
+            nodes: repair-one-lost repair-two-lost repair-two-cut-off
+          - name: repairs without spare nodes
+            nodes: repair-no-spare repair-no-spare-last-pod
+    name: ${{ matrix.part.name }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
@@ -38,7 +54,8 @@ jobs:
       - name: Run the scenarios
         env:
           NODE_COMMAND: test/nodes/kind-node.sh
-        run: npm run nodes -- --context kind-nodes
-      - name: Show the log
+          SCENARIOS: ${{ matrix.part.nodes }}
+        run: npm run nodes -- --context kind-nodes $SCENARIOS
+      - name: Show the logs
         if: failure()
-        run: cat /tmp/etcd-guard-nodes-*/log
+        run: tail -n 500 /tmp/etcd-guard-scenarios-*/log /tmp/etcd-guard-scenarios-*/*/log

@@ -4,6 +4,9 @@ import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
+import { SCENARIOS as CLUSTER } from '../cluster/scenarios/all.ts';
+import { SCENARIOS as NODES } from '../nodes/scenarios/all.ts';
+import { SCENARIOS as REPAIRS } from '../repairs/scenarios/all.ts';
 import { ROOT } from './manifests.ts';
 
 const FOLDER = join(ROOT, '.github/workflows');
@@ -98,6 +101,16 @@ describe('the workflows', () => {
     const { paths } = pathsSchema.parse(workflow('e2e-minikube.yml').on['pull_request']);
     const absent = paths.filter((path) => !existsSync(join(ROOT, path.replace('/**', ''))));
     expect(absent).toEqual([]);
+  });
+
+  test.each([
+    // The scenario `repairs` only runs the next suite.
+    { suite: 'cluster', file: 'e2e-minikube.yml', scenarios: CLUSTER.filter(({ name }) => name !== 'repairs') },
+    { suite: 'repairs', file: 'e2e-minikube.yml', scenarios: REPAIRS },
+    { suite: 'nodes', file: 'nodes.yml', scenarios: NODES },
+  ])('run each scenario of test/$suite in one part', ({ suite, file, scenarios }) => {
+    const lines = workflow(file).text.match(new RegExp(`(?<=^ +${suite}: ).+`, 'gm')) ?? [];
+    expect(lines.flatMap((line) => line.split(' ')).toSorted()).toEqual(scenarios.map(({ name }) => name).toSorted());
   });
 
   test("run no package's install script in a job that may publish", () => {
