@@ -28,8 +28,8 @@ rules:
   - apiGroups: [etcd-guard.io]
     resources: [etcdguards]
     verbs: [get, list, watch]
-  # update: write reservations (status.disruptedPods, by compare-and-swap) and the state of the etcd cluster. etcd-guard
-  # can't write the spec, so it can't change what it protects.
+  # update: write reservations (status.disruptedPods, by compare-and-swap) and the state of the etcd cluster. This role
+  # does not allow writing the spec, which decides what is protected.
   - apiGroups: [etcd-guard.io]
     resources: [etcdguards/status]
     verbs: [update]

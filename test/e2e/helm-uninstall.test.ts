@@ -20,6 +20,10 @@ const NAMES: Readonly<Record<string, string>> = {
 };
 const fillIn = (block: string) => block.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name);
 const [UNINSTALL = ''] = readBlocks('docs/remove-etcd.md', 'Remove an etcd cluster that Helm installed').map(fillIn);
+const DELETE_GUARD = readBlocks('docs/remove-etcd.md', 'Remove the data and the EtcdGuard')
+  .map(fillIn)
+  .filter((block) => block.startsWith('kubectl delete etcdguard'))
+  .join('');
 const [UNDO = ''] = readBlocks('docs/remove-etcd.md', 'Helm uninstall fails with "failed to delete release"').map(
   fillIn,
 );
@@ -120,5 +124,6 @@ test('the documented uninstall leaves nothing', async () => {
   await run(UNINSTALL);
   expect(await listReleased()).toBe('');
   await expect.poll(listPodUids, POLL).toEqual([]);
+  await run(DELETE_GUARD);
   expect(await run('kubectl get etcdguards -o name')).toBe('');
 });
