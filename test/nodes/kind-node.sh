@@ -11,10 +11,13 @@ usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; 
 node="$1"
 
 # These chains also see the packets of pods. Unlike `docker network disconnect`, they keep the node's
-# address and routes.
+# address and routes. kind's network has IPv6 even if the cluster has not.
 filter() {
-  docker exec "$node" iptables -t raw "$1" PREROUTING -i eth0 -j DROP
-  docker exec "$node" iptables -t mangle "$1" POSTROUTING -o eth0 -j DROP
+  local program
+  for program in iptables ip6tables; do
+    docker exec "$node" "$program" -t raw "$1" PREROUTING -i eth0 -j DROP
+    docker exec "$node" "$program" -t mangle "$1" POSTROUTING -o eth0 -j DROP
+  done
 }
 
 case "$2" in
