@@ -25,6 +25,9 @@ case "$2" in
     [ "$(docker inspect --format '{{.State.Running}}' "$node")" = true ] || exit 0
     # The network goes first, so that no peer hears its connections close. The rules end with the container.
     filter -I
+    # If its Node is deleted, it gets a new pod CIDR, and pods would start with addresses from this old file.
+    # kindnet writes it again at the next start.
+    docker exec "$node" rm -f /etc/cni/net.d/10-kindnet.conflist
     docker kill "$node"
     ;;
   start) docker start "$node" ;;
