@@ -130,6 +130,8 @@ jobs:
         if: matrix.tool == 'kind'
         run: |
           kind create cluster --name e2e --config .github/kind.yaml --wait 3m
+          # kind waits only for the control plane.
+          kubectl wait nodes --all --for=condition=Ready --timeout=3m
           kind load docker-image --name e2e "$IMAGE"
       - name: Run the scenarios of test/cluster
         if: matrix.part.cluster

@@ -46,6 +46,8 @@ jobs:
           # The default limits are too low for six kubelets.
           sudo sysctl fs.inotify.max_user_instances=512 fs.inotify.max_user_watches=524288
           kind create cluster --name nodes --config test/nodes/kind.yaml --wait 3m
+          # kind waits only for the control plane.
+          kubectl wait nodes --all --for=condition=Ready --timeout=3m
       - name: Build and load the image
         run: |
           image="etcd-guard:$(node -p 'require("./package.json").version')"

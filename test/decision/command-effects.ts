@@ -27,6 +27,7 @@ const ANNOUNCED: readonly (readonly [command: RegExp, notice: RegExp])[] = [
   [/^kubectl (?:delete|annotate) pvc /, MENTIONS_DATA_LOSS],
   [/^kubectl patch etcdguard .*"deletionProtection":false/, MENTIONS_DATA_LOSS],
   [/^kubectl scale statefulset .*--replicas=0/, MENTIONS_DATA_LOSS],
+  [/^kubectl delete statefulset /, MENTIONS_DATA_LOSS],
   [/^kubectl delete validating/, ALL_NAMESPACES],
   [/^kubectl delete exclusivelock /, /for everybody/],
   [/^kubectl label namespace /, /whole namespace|namespace has no other etcd cluster/],
@@ -38,7 +39,7 @@ const ANNOUNCED: readonly (readonly [command: RegExp, notice: RegExp])[] = [
 const CONTAINED = [
   /^kubectl (?:delete|annotate) pod /,
   /^kubectl create --raw \S+\/eviction /,
-  /^kubectl (?:patch|delete) etcdguard /,
+  /^kubectl (?:patch|delete|annotate) etcdguard /,
   /^kubectl (?:patch|label|set env|rollout restart) statefulset\b/,
   /^kubectl patch pvc .*"ownerReferences":null/,
   /^kubectl create rolebinding etcd-guard-edit /,

@@ -7,6 +7,7 @@ import { kubectl, run } from '../../driver/programs.ts';
 import { defer, runInNestedScope } from '../../driver/scope.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { readBlocks } from '../../harness/docs/installation-pages.ts';
+import { awaitOldVolumesGone, drain } from '../drain.ts';
 import { awaitHealthyVoters, awaitProtection, requestDeletion } from '../protection.ts';
 import type { Scenario, Stage } from '../scenario.ts';
 
@@ -63,7 +64,8 @@ async function isolateLeader({ nodes, guard, etcd }: Stage): Promise<string> {
 async function drainLeader(stage: Stage): Promise<void> {
   const { nodes, etcd, writer } = stage;
   const node = await isolateLeader(stage);
-  await kubectl('drain', node, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=5m');
+  await awaitOldVolumesGone(stage);
+  await drain(node);
   await writer.awaitWrite();
   await nodes.uncordon(node);
   await etcd.awaitMembers();

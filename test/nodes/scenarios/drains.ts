@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict';
 import { MEMBERS } from '../../driver/etcd.ts';
 import { isTerminating } from '../../driver/pods.ts';
-import { run } from '../../driver/programs.ts';
 import { waitUntil } from '../../driver/wait.ts';
+import { awaitOldVolumesGone, drain } from '../drain.ts';
 import type { Scenario, Stage } from '../scenario.ts';
 
 class QuorumLost extends Error {}
 
 /** Runs the drains, and rejects as soon as they have taken two members at once. Ends any that are left. */
-async function keepingQuorum({ etcd }: Stage, drains: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
+async function keepingQuorum(stage: Stage, drains: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
+  const { etcd } = stage;
+  await awaitOldVolumesGone(stage);
   const ended = new AbortController();
   const { promise: lost, reject } = Promise.withResolvers<never>();
   // Not by readiness, which lags: a member may rightly count as healthy before its pod is Ready.
@@ -26,13 +28,6 @@ async function keepingQuorum({ etcd }: Stage, drains: (signal: AbortSignal) => P
     clearInterval(timer);
     ended.abort();
   }
-}
-
-/** Throws if kubectl gives up, as it does on any error but a request to retry. */
-async function drain(node: string, signal: AbortSignal): Promise<void> {
-  await run('kubectl', ['drain', node, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=5m'], {
-    signal,
-  });
 }
 
 /** Each drain begins as soon as the node before it is uncordoned, while that node's member is still away. */

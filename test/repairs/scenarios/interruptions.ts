@@ -6,13 +6,17 @@ import { isTerminating } from '../../driver/pods.ts';
 import { attempt, ROOT, run } from '../../driver/programs.ts';
 import { getScope } from '../../driver/scope.ts';
 import { waitUntil } from '../../driver/wait.ts';
-import { FIRST_OF_0_4, LAST_OF_0_3 } from '../../harness/programs/earlier-program.ts';
 import { deletePodBefore, failAt, interruptAfter, type Fault } from '../faults.ts';
 import { install } from '../install.ts';
 import { checkKeys, writeKeys } from '../keys.ts';
 import { awaitObjects, describeObjects } from '../objects.ts';
 import { DONE, forceFrom, forceSnapshot, Restore, UNCHANGED, UNDO, UNFINISHED } from '../restore.ts';
 import type { Scenario } from '../scenario.ts';
+
+/** 0.3.1, the last release whose restore was a shell script. */
+const LAST_IN_SHELL = '588dd2cc';
+/** 0.4.0, the last release that moved all data through the user's machine. */
+const FIRST_IN_TYPESCRIPT = '8cc8f944';
 
 const FAIL_LAST_SWAP = failAt('*etcd-2*" move "*.before-*');
 const INTERRUPT_STOP = interruptAfter('*"patch pod etcd-1"*');
@@ -67,8 +71,7 @@ export const earlier: Scenario = {
   summary: 'restores by the script of an earlier release are undone and finished',
   keeps: ['first'],
   async run({ etcd, terminal, restore }) {
-    // The last release whose restore was a shell script.
-    const release = new Restore(etcd, terminal, await checkOut(LAST_OF_0_3));
+    const release = new Restore(etcd, terminal, await checkOut(LAST_IN_SHELL));
     await install(etcd);
     const before = await describeObjects(etcd);
 
@@ -93,8 +96,7 @@ export const previous: Scenario = {
   summary: 'restores by an earlier release in TypeScript are finished and undone',
   keeps: ['first'],
   async run({ etcd, terminal, restore }) {
-    // The last release that moved all data through this machine.
-    const checkout = await checkOut(FIRST_OF_0_4);
+    const checkout = await checkOut(FIRST_IN_TYPESCRIPT);
     // It gets our packages. With another lock file, its script would install packages through the link.
     copyFileSync(join(ROOT, 'package-lock.json'), join(checkout, 'package-lock.json'));
     symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
