@@ -448,8 +448,9 @@ describe('the image', () => {
     expect(dockerfile).toMatch(/^ARG RUNTIME_IMAGE=\S+\/cc-debian13:/m);
   });
 
-  test("has the Node version that the tests run on, and the package's version", () => {
-    expect(dockerfile).toContain(`/node:${packageJson.devDependencies.node}-`);
+  test("has the release line of Node that the tests run on, and the package's version", () => {
+    const [line] = packageJson.devDependencies.node.split('.');
+    expect(dockerfile).toContain(`/node:${line}.`);
     expect(dockerfile).toContain(`ARG VERSION=${packageJson.version}\n`);
     expect(readKustomization('webhook').images).toEqual([{ name: 'etcd-guard', newTag: packageJson.version }]);
   });

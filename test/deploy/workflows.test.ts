@@ -81,9 +81,10 @@ describe.each(workflows)('the workflow $file', ({ text, steps, runs, permissions
     expect(runs.filter((run) => run.includes('${{'))).toEqual([]);
   });
 
-  test('uses the Node version that package.json pins', () => {
+  test("uses the image's Node version", () => {
+    const dockerfile = readFileSync(join(ROOT, 'Dockerfile'), 'utf8');
     for (const step of steps.filter(({ uses }) => uses?.startsWith('actions/setup-node@'))) {
-      expect(step.with['node-version']).toBe(packageJson.devDependencies.node);
+      expect(dockerfile).toContain(`/node:${String(step.with['node-version'])}-`);
     }
   });
 
