@@ -108,13 +108,26 @@ async function replaceLostMember(stage: Stage): Promise<void> {
   );
 }
 
+/**
+ * An empty member exits if a peer says that it was bootstrapped before. If it can't ask yet, as behind kind's
+ * NetworkPolicies, it joins the survivor instead. The page then says to add --force.
+ */
+async function restoreFrom(terminal: RepairTerminal, survivor: string, restore: string): Promise<void> {
+  try {
+    await terminal.paste(restore);
+  } catch (error) {
+    if (!new RegExp(`etcd may need no restore.* have a leader:.* ${survivor}`).test(String(error))) throw error;
+    await terminal.paste(`${restore.trimEnd()} --force`);
+  }
+}
+
 /** The lost nodes come back after the restore, with their old data. Those that were cut off were never powered off. */
 async function restoreOnSpareNodes(stage: Stage, loss: Loss): Promise<void> {
   const { nodes, etcd, writer } = stage;
   const terminal = new RepairTerminal(etcd.namespace);
   await nodes.scheduleOnlyOn(nodes.all);
   const { lost, restore } = await loseQuorum(stage, terminal, 'etcd-1', loss);
-  await terminal.paste(restore);
+  await restoreFrom(terminal, 'etcd-1', restore);
   await writer.awaitWrite();
   assert.deepEqual(await listRetainedVolumes(stage), ['data-etcd-0', 'data-etcd-2']);
 
