@@ -178,7 +178,7 @@ const MISBEHAVIOURS: readonly ((request: Request) => void)[] = [
   ({ stream }) => stream.session?.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM),
   ({ stream }) => stream.session?.close(),
   ({ stream }) => stream.session?.destroy(),
-  ({ stream }) => stream.session?.socket.destroy(),
+  ({ stream }) => void rawSocket(stream)?.destroy(),
   ({ stream, random }) => void rawSocket(stream)?.write(noise(random, 64)),
   ({ stream }) => void rawSocket(stream)?.end(),
 ];

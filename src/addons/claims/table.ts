@@ -129,7 +129,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotRunningHere',
-    when: 'it has never had a volume; or it [has lost its volume](../deletion-protection.md#pvcs-in-phase-lost), and no pod of it is Ready or answers; or its etcd cluster is [shut down](../deletion-protection.md#pvcs), no operator might still need it, and it is not protected (with a warning)',
+    when: 'it has never had a volume; or it has lost its volume, and no pod of it is Ready or answers; or its etcd cluster is shut down, no operator might still need it, and it is not protected (with a warning)',
     kind: 'allow',
     applies: (evaluation) =>
       evaluation.situation.claim.hasNoVolume || isFreedByShutdown(evaluation.situation) || isLostAndIdle(evaluation),
