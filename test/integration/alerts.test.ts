@@ -188,11 +188,11 @@ describeNightly('a real Prometheus that scrapes a real etcd-guard', () => {
     await directory.remove();
   });
 
-  async function start(): Promise<GuardProcess> {
+  async function start(...args: readonly string[]): Promise<GuardProcess> {
     const started = await startGuard({
       program: inject('program'),
       guards,
-      args: [`--metrics-listen=127.0.0.1:${metricsPort}`],
+      args: [`--metrics-listen=127.0.0.1:${metricsPort}`, ...args],
     });
     await renew(started, 90 * DAY_MS);
     return started;
@@ -219,6 +219,7 @@ describeNightly('a real Prometheus that scrapes a real etcd-guard', () => {
   }
 
   const GUARD = { namespace: 'default', guard: 'etcd' };
+  const AUDIT_QUERY = listQueries().find((query) => query.includes('etcdguard_audited_denials_total')) ?? '';
 
   test('gets OpenMetrics with units, and keeps the namespace labels that etcd-guard sets', async () => {
     const url = `${prometheus.url}/api/v1/targets/metadata?metric=etcdguard_admission_duration_seconds`;
@@ -255,7 +256,8 @@ describeNightly('a real Prometheus that scrapes a real etcd-guard', () => {
       if ((await prometheus.query(query)).length === 0) empty.push(query);
     }
     // With guards from files nobody knows of other pods.
-    expect(empty).toStrictEqual(['max by (namespace) (last_over_time(etcdguard_unguarded_pods{namespace=~".*"}[3m]))']);
+    const unguardedPods = 'max by (namespace) (last_over_time(etcdguard_unguarded_pods{namespace=~".*"}[3m]))';
+    expect(new Set(empty)).toStrictEqual(new Set([unguardedPods, AUDIT_QUERY]));
     for (const { expr } of shipped) await prometheus.query(expr);
   });
 
@@ -348,5 +350,14 @@ describeNightly('a real Prometheus that scrapes a real etcd-guard', () => {
     await until('nothing fires', async () => (await prometheus.query('ALERTS')).length === 0, {
       timeoutMs: SOON_MS,
     });
+  });
+
+  test("shows the first request that enforcing would deny in the dashboard's panel for audit mode", async () => {
+    await guard.stop();
+    guard = await start('--mode=audit');
+    await guard.review(deleteReview((await cluster.waitForLeader()).name));
+    expect(await prometheus.waitFor(AUDIT_QUERY, undefined, SOON_MS)).toStrictEqual([
+      { labels: { ...GUARD, kind: 'Pod', reason: 'LeaderProtected' }, value: 1 },
+    ]);
   });
 });
