@@ -1,10 +1,11 @@
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { createServer, connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { QUIET, run } from '../driver/programs.ts';
+import { defer } from '../driver/scope.ts';
 
 /** The user's connection to the API server: a proxy on loopback that counts the bytes, and limits their rate. */
 export class Link {
@@ -36,6 +37,8 @@ export class Link {
     url.host = `127.0.0.1:${typeof address === 'object' ? address?.port : ''}`;
     Object.assign(cluster, { server: url.origin, 'tls-server-name': cluster['tls-server-name'] ?? hostname });
     const path = join(folder, 'kubeconfig');
+    // It has credentials, and the directory is kept after a failure.
+    defer(() => rmSync(path, { force: true }));
     writeFileSync(path, JSON.stringify(config), { mode: 0o600 });
     return { KUBECONFIG: path };
   }
