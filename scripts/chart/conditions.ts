@@ -8,7 +8,7 @@ export interface Sample<Value> {
 export type Condition = { readonly not: boolean; readonly anyOf: readonly string[] } | null;
 
 /**
- * Finds the condition that separates the samples that have something from those that lack it. Throws if there is none.
+ * Finds a condition that is true for each sample in `having`, and false for each in `lacking`. Throws if there is none.
  */
 export function findCondition(having: readonly Sample<unknown>[], lacking: readonly Sample<unknown>[]): Condition {
   if (lacking.length === 0) return null;

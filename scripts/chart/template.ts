@@ -292,7 +292,7 @@ function failOpenInAuditMode(pad: string, enforcing: Lines): Lines {
   ];
 }
 
-/** The first field of an element carries the dash, so it must be one that is always present. */
+/** In YAML, the dash of a list element is on the line of its first field, so that field must always be present. */
 function nameFirst(parts: readonly Part[]): readonly Part[] {
   const first =
     parts.find(({ key }) => key === 'apiVersion' || key === 'name') ?? parts.find(({ when }) => when === null);

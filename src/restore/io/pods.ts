@@ -252,7 +252,7 @@ The nodes need an image with a statically linked busybox (--busybox-image), and 
       }
       if (polls % POLLS_PER_NODE_CHECK === 0) await this.#checkNode(id, pod.spec?.nodeName);
       if (polls % 20 === 0) say(`  ${id.name}: waiting for ${what}`);
-      // On the same beat for all members, so that they share a call.
+      // Poll at the same moments for all members, so that they share one kubectl call.
       await delay(POLL_MS - (performance.now() % POLL_MS), undefined, { signal: this.#kubectl.signal });
     }
   }

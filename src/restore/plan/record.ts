@@ -30,7 +30,7 @@ const expectedStateSchema = z.object({
   /** The amount that is added to the revision. 0 if this version of etcd can't bump revisions. */
   bump: z.number(),
   revision: z.number(),
-  /** This and `hash` are null if the keys could not be read, because root has no password. */
+  /** `keys` and `hash` are null if the keys could not be read, because root has no password. */
   keys: z.number().nullable(),
   /** If 0, `hash` comes from etcd's hashkv. Otherwise it is a hash of all keys, read in pages of this many keys. */
   pageSize: z.number(),

@@ -56,7 +56,7 @@ export interface Kubernetes {
   readNode(name: string): Promise<Node | null>;
   listNodes(labelSelector: string): Promise<readonly Node[]>;
   readPersistentVolume(name: string): Promise<PersistentVolume | null>;
-  /** This and `deletePod` fail if the pod has been replaced. */
+  /** `setImage` and `deletePod` fail if the pod has been replaced. */
   setImage(member: Member, image: string, mode?: 'dry-run'): Promise<void>;
   deletePod(member: Member): Promise<void>;
 }

@@ -26,13 +26,14 @@ patches:
           spec:
             affinity:
               nodeAffinity:
-                # Not preferred: with over 100 nodes, or a full control plane, replicas would land on workers.
+                # With a preferred affinity, replicas would run on workers if the cluster has over 100 nodes, or if
+                # the control-plane nodes are full.
                 requiredDuringSchedulingIgnoredDuringExecution:
                   nodeSelectorTerms:
                     - matchExpressions:
                         - key: node-role.kubernetes.io/control-plane
                           operator: Exists
-                    # Or workers of EKS, GKE and AKS, whose clusters have no control-plane nodes.
+                    # Also accept the workers of EKS, GKE and AKS, because those clusters have no control-plane nodes.
                     - matchExpressions:
                         - key: eks.amazonaws.com/nodegroup
                           operator: Exists
@@ -42,7 +43,7 @@ patches:
                     - matchExpressions:
                         - key: kubernetes.azure.com/agentpool
                           operator: Exists
-            # This list replaces that of 40-deployment.yaml, which has the first two.
+            # This list replaces the tolerations of 40-deployment.yaml, so its first two entries repeat them.
             tolerations:
               - key: node.kubernetes.io/not-ready
                 operator: Exists
@@ -64,7 +65,7 @@ patches:
               runAsNonRoot: false
               runAsUser: 0
               runAsGroup: 0
-              # With SELinux no ordinary container may read files of the node.
+              # With SELinux, a container needs this type to read the node's files.
               seLinuxOptions:
                 type: spc_t
             containers:
@@ -74,9 +75,9 @@ patches:
                     mountPath: /etc/etcd-guard/node
                     readOnly: true
             volumes:
-              # The folder and not its files: a mounted file would stay the old one when it is replaced.
+              # Mount the directory, because a mount of a single file would keep the old certificate after a renewal.
               - name: node-etcd
                 hostPath:
                   path: /etc/kubernetes/pki/etcd
-                  # Directory would keep the pod from starting where there is none, and the rollout with it.
+                  # With the type Directory, a rollout would hang on a node that lacks this directory.
                   type: DirectoryOrCreate

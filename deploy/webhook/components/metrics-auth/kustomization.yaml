@@ -25,7 +25,7 @@ patches:
           spec:
             containers:
               - name: etcd-guard
-                # The kubelet does not check the certificate, and /healthz and /readyz want no token.
+                # The kubelet does not verify the certificate, and /healthz and /readyz require no token.
                 readinessProbe:
                   httpGet:
                     scheme: HTTPS
@@ -57,7 +57,7 @@ patches:
       - op: add
         path: /spec/podMetricsEndpoints/0/tlsConfig
         value:
-          # Pods are scraped by address; the certificate has this name.
+          # Prometheus scrapes each pod by its IP address, so it has to be told the name in the certificate.
           serverName: etcd-guard.etcd-guard.svc
           ca:
             secret:
