@@ -1,6 +1,7 @@
 import type { V1NodeList, V1PersistentVolumeClaimList, V1PersistentVolumeList } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { MEMBERS } from '../../driver/etcd.ts';
+import { findMemberRow } from '../../driver/member-table.ts';
 import { getNode } from '../../driver/pods.ts';
 import { kubectl } from '../../driver/programs.ts';
 import { findPrintedBlocks } from '../../driver/terminal.ts';
@@ -95,10 +96,10 @@ async function replaceLostMember(stage: Stage): Promise<void> {
 
   const words = { POD: 'etcd-1', PVC: 'data-etcd-1', VIA: 'etcd-0' };
   await terminal.follow('node', words);
-  const [, id = '', url = ''] =
-    /\| *(\w+) *\| started \| etcd-1 \| (\S+)/.exec(await terminal.follow('list', words)) ?? [];
+  const { id, status, peerUrl } = findMemberRow(await terminal.follow('list', words), 'etcd-1');
+  assert.equal(status, 'started');
   await terminal.follow('remove', { ...words, ID: id });
-  await terminal.follow('add', { ...words, URL: url });
+  await terminal.follow('add', { ...words, URL: peerUrl });
   await kubectl('rollout', 'status', 'statefulset/etcd', '-n', etcd.namespace);
 
   // The taint comes last, to show that local volumes don't need it.

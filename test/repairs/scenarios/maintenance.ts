@@ -1,5 +1,5 @@
 // Repairs of docs/repair.md that need no restore.
-import assert from 'node:assert/strict';
+import { findMemberRow } from '../../driver/member-table.ts';
 import { kubectl } from '../../driver/programs.ts';
 import { enableAuthentication } from '../access.ts';
 import { raiseCorruptAlarm } from '../damage.ts';
@@ -24,8 +24,7 @@ async function replaceLeader({ etcd, page }: Site): Promise<void> {
 async function removeMemberWithoutPod({ etcd, page }: Site): Promise<void> {
   const add = ['member', 'add', 'etcd-3', `--peer-urls=${etcd.getPeerUrl('etcd-3')}`];
   await retry('etcd-3 is added', () => etcd.etcdctl(VIA, add));
-  const id = /^\| *(\w+) .*etcd-3/m.exec(await page.follow('list', { VIA }))?.[1];
-  assert.ok(id, 'the member list lacks etcd-3');
+  const { id } = findMemberRow(await page.follow('list', { VIA }), 'etcd-3');
   await page.repeat('remove', { VIA, ID: id });
 }
 
