@@ -1,11 +1,14 @@
 // What the restore runs in a pod, here under this machine's busybox and on the data of a real etcd.
 import { execa } from 'execa';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
 import { copyFile, mkdir, open, readdir, readFile, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { getNumber } from '../../src/restore/io/fields.ts';
 import { CHECKSUM_BYTES, openSnapshot } from '../../src/restore/io/files.ts';
 import { runProcess } from '../../src/restore/io/process.ts';
 import { Shell } from '../../src/restore/io/shell.ts';
@@ -275,6 +278,24 @@ test('damage is blamed on the data, and a failure of a tool is not', async () =>
     code: 'no-memory',
     message: 'kv-0: a step was killed, most likely for memory',
   });
+});
+
+test('a replay ignores the revision of a scrape during which etcd was still applying entries', async () => {
+  const { shell, work } = await openShell(await findInstalled());
+  // etcd reads its metrics one by one, so a scrape can pair the last index with an earlier revision.
+  const earlierScrapes = [
+    { applied: 0, revision: 1 },
+    { applied: 9, revision: 2 },
+  ];
+  const metrics = createServer((_, response) => {
+    const { applied, revision } = earlierScrapes.shift() ?? { applied: 9, revision: 3 };
+    response.end(`etcd_debugging_mvcc_current_revision ${revision}\netcd_server_proposals_applied_total ${applied}\n`);
+  });
+  const port = await findFreePort();
+  await once(metrics.listen(port, '127.0.0.1'), 'listening');
+  onTestFinished(() => void metrics.close());
+  await writeFile(join(work, 'bin/etcd'), '#!/bin/sh\nexec sleep 120', { mode: 0o755 });
+  expect(getNumber(await shell.run('replay', port, 9), 'Revision')).toBe(3);
 });
 
 async function openStoppedMember() {

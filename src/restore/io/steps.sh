@@ -276,6 +276,7 @@ read_pages() {
 # unpack FILE [FLAG]...: skips the hash check, because the file was verified when it was transferred.
 unpack() { rm -rf staged; on_data utl snapshot restore --data-dir=staged --skip-hash-check "$@" >/dev/null; }
 status() { on_data utl snapshot status db -w fields; utl snapshot restore --help 2>&1 | grep -o bump-revision || true; }
+scrape() { clean wget -q -O metrics "http://127.0.0.1:$1/metrics" 2>/dev/null; }
 metric() { awk -v name="etcd_$1" '$1 == name { value = $2 } END { printf "%.0f", value }' metrics; }
 
 # start PORT INDEX: starts etcd on the staged files, and waits until it has applied its WAL up to INDEX to its database.
@@ -289,8 +290,10 @@ start() {
   pid=$! client=--endpoints=unix://client:0
   trap '{ kill -9 "$pid" && wait "$pid"; } 2>/dev/null || true' EXIT
   while sleep 0.2 && kill -0 "$pid" 2>/dev/null; do
-    clean wget -q -O metrics "http://127.0.0.1:$1/metrics" 2>/dev/null || continue
-    [ "$(metric server_proposals_applied_total)" -lt "$2" ] || return 0
+    scrape "$1" || continue
+    [ "$(metric server_proposals_applied_total)" -ge "$2" ] || continue
+    # A scrape is not atomic, so its revision may be older than its applied index. That of the next scrape is not.
+    if scrape "$1"; then return 0; fi
   done
   wait "$pid" || blame $? etcd.log
   blame 0 etcd.log
