@@ -292,7 +292,7 @@ start() {
   while sleep 0.2 && kill -0 "$pid" 2>/dev/null; do
     scrape "$1" || continue
     [ "$(metric server_proposals_applied_total)" -ge "$2" ] || continue
-    # A scrape is not atomic, so its revision may be older than its applied index. That of the next scrape is not.
+    # A scrape is not atomic: its revision may be from before etcd reached INDEX. So scrape once more.
     if scrape "$1"; then return 0; fi
   done
   wait "$pid" || blame $? etcd.log
