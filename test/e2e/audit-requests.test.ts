@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { getField, toRecord } from '../../src/text/json.ts';
 import { DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
 import { runCommand } from '../harness/guard/command-line.ts';
-import { LATEST_RELEASE } from '../harness/programs/earlier-program.ts';
+import { LAST_OF_0_4 } from '../harness/programs/earlier-program.ts';
 import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
@@ -159,7 +159,7 @@ beforeAll(async () => {
   await writeFile(policy, JSON.stringify(AUDIT_POLICY));
   upgraded = await UpgradedCluster.start({
     program: inject('program'),
-    revision: LATEST_RELEASE,
+    revision: LAST_OF_0_4,
     firstHost: 246,
     apiArgs: [
       `--audit-policy-file=${policy}`,

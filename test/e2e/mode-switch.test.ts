@@ -7,7 +7,7 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { DEPLOY } from '../deploy/manifests.ts';
 import { DELETION_PROTECTION, FAIL_FOR_ETCD } from '../harness/installations/auto-protected.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
-import { buildEarlierProgram, LATEST_RELEASE } from '../harness/programs/earlier-program.ts';
+import { buildEarlierProgram, LAST_OF_0_4 } from '../harness/programs/earlier-program.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readBlocks } from '../harness/docs/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
@@ -44,7 +44,7 @@ describe('the commands of docs/audit-mode.md for Helm', () => {
   beforeAll(async () => {
     upgraded = await UpgradedCluster.start({
       program: inject('program'),
-      revision: LATEST_RELEASE,
+      revision: LAST_OF_0_4,
       flags: `--set autoProtect.enabled=true,${FAIL_FOR_ETCD},${DELETION_PROTECTION}`,
       firstHost: 207,
     });
@@ -117,7 +117,7 @@ describe('the commands of docs/audit-mode.md for Helm', () => {
 
   test('can be followed by a rollback to the latest release, which enforces', async () => {
     const guard = await readGuard();
-    await upgraded.rollBack(await buildEarlierProgram(LATEST_RELEASE));
+    await upgraded.rollBack(await buildEarlierProgram(LAST_OF_0_4));
     await expectEnforcing();
     await expect.poll(async () => JSON.stringify((await api.admin.get(GUARD)).status), POLL).not.toContain('Audit');
     expect(await readGuard()).toEqual(guard);

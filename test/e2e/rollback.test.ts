@@ -7,7 +7,7 @@ import {
   buildEarlierProgram,
   FIRST_CHART,
   FIRST_DELETION_PROTECTION,
-  LATEST_RELEASE,
+  LAST_OF_0_4,
 } from '../harness/programs/earlier-program.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
@@ -256,8 +256,8 @@ async function expectNothingLost(namespace: string, changeVersion: () => Promise
 }
 
 test('the upgrade from the latest release, and its rollback, lose nothing', async () => {
-  const earlier = await buildEarlierProgram(LATEST_RELEASE);
-  const chart = await upgraded.unpackChart(LATEST_RELEASE);
+  const earlier = await buildEarlierProgram(LAST_OF_0_4);
+  const chart = await upgraded.unpackChart(LAST_OF_0_4);
   const values = `--set autoProtect.enabled=true,${FAIL_FOR_ETCD},${DELETION_PROTECTION}`;
   await upgraded.changeVersion(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values ${values}`, earlier);
 

@@ -6,7 +6,7 @@ import { stringify } from 'yaml';
 import { CHART } from '../../scripts/chart/files.ts';
 import { findOnly, parseObjects, ROOT } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { LATEST_RELEASE, readEarlierFile } from '../harness/programs/earlier-program.ts';
+import { LAST_OF_0_4, readEarlierFile } from '../harness/programs/earlier-program.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 
@@ -196,7 +196,7 @@ test("the latest release's defaults, which --reuse-values keeps, render the same
   const chart = await createTemporaryDirectory('reused-values');
   onTestFinished(() => chart.remove());
   await cp(join(ROOT, CHART), chart.path, { recursive: true });
-  await writeFile(join(chart.path, 'values.yaml'), await readEarlierFile(`${CHART}/values.yaml`, LATEST_RELEASE));
+  await writeFile(join(chart.path, 'values.yaml'), await readEarlierFile(`${CHART}/values.yaml`, LAST_OF_0_4));
   for (const values of [{}, { hostNetwork: { enabled: true } }, { mode: 'audit' }]) {
     expect(await render(values, chart.path)).toEqual(await render(values));
   }

@@ -9,7 +9,7 @@ import {
   FIRST_OF_0_4,
   LAST_OF_0_1,
   LAST_OF_0_3,
-  LATEST_RELEASE,
+  LAST_OF_0_4,
 } from '../harness/programs/earlier-program.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
@@ -17,7 +17,7 @@ const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
 /** What docs/upgrading.md calls each released revision. */
 const VERSIONS = {
-  [LATEST_RELEASE]: '0.4.1',
+  [LAST_OF_0_4]: '0.4.1',
   [FIRST_OF_0_4]: '0.4.0',
   [LAST_OF_0_3]: '0.3.1',
   [FIRST_DELETION_PROTECTION]: '0.3.0',
@@ -47,8 +47,8 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 }
 
 test.each([
-  [LATEST_RELEASE, null],
-  [FIRST_OF_0_4, LATEST_RELEASE],
+  [LAST_OF_0_4, null],
+  [FIRST_OF_0_4, LAST_OF_0_4],
   [LAST_OF_0_3, FIRST_OF_0_4],
   [FIRST_DELETION_PROTECTION, LAST_OF_0_3],
   [BEFORE_FAIL_FOR_ETCD, FIRST_DELETION_PROTECTION],
@@ -60,6 +60,6 @@ test.each([
   );
   const fields = lists.flat();
   // Each release up to 0.3.1 has added fields. Later ones need not.
-  expect(fields.length > 0 || newer === null || newer === LATEST_RELEASE || newer === FIRST_OF_0_4).toBe(true);
+  expect(fields.length > 0 || newer === null || newer === LAST_OF_0_4 || newer === FIRST_OF_0_4).toBe(true);
   expect(fields.filter((field) => !readParagraph(older).includes(`\`${field}\``))).toEqual([]);
 });

@@ -30,8 +30,11 @@ export const LAST_OF_0_3 = '588dd2cc2d0e341326ea708e51a1c604d6e62796';
 /** The release 0.4.0. */
 export const FIRST_OF_0_4 = '8cc8f944e27c352fb1edc1222daf52a5c7358d82';
 
-/** The latest release, 0.4.1. scripts/e2e-release.sh reads this line, and upgrades from it. */
-export const LATEST_RELEASE = 'a20b71ef04bbce9d6bcfb0713c64ced8e3530b3d';
+/** The release 0.4.1, the last without audit mode. */
+export const LAST_OF_0_4 = 'a20b71ef04bbce9d6bcfb0713c64ced8e3530b3d';
+
+/** The latest release, 0.5.0. scripts/e2e-release.sh reads this line, and upgrades from it. */
+export const LATEST_RELEASE = 'a1b2a0647b2e69ab6d9cb86b3a4fb32b8b623449';
 
 /** main.js of an earlier revision, built as that one builds itself, with the packages of today. */
 export async function buildEarlierProgram(revision: string): Promise<string> {
