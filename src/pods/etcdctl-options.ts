@@ -1,5 +1,6 @@
 import type { Container } from '../objects/pod.ts';
-import { UNKNOWN_VALUE, type OptionLookup } from './etcd-options.ts';
+import { UNKNOWN_VALUE } from './etcd-config/environment.ts';
+import type { OptionLookup } from './etcd-config/options.ts';
 
 /** Matches a listen URL on which etcd accepts connections from the loopback interface. */
 const LOOPBACK_URL = /^(https?):\/\/(?:0\.0\.0\.0|127\.0\.0\.1|localhost|\[::\]):(\d+)\/?$/;

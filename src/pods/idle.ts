@@ -1,6 +1,6 @@
 import type { Container } from '../objects/pod.ts';
 import { getCommandLine } from './containers.ts';
-import { parseCommands } from './shell/commands.ts';
+import { parseCommands } from './etcd-config/shell/commands.ts';
 
 const WAITS = /^(exec )?(\/[\w/]*\/)?(sleep( [\w.]+)+|tail -[fF] \/dev\/null)$/;
 /** What a script may do around its wait, as in `trap : TERM; while true; do sleep 60 & wait; done`. */

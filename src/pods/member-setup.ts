@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
 import type { Container, Pod } from '../objects/pod.ts';
 import { getLongRunningContainers } from './containers.ts';
-import { getEtcdOptions } from './etcd-options.ts';
-import { getEtcdPaths } from './etcd-paths.ts';
+import { guessEtcdOptions } from './etcd-config/options.ts';
+import { getEtcdPaths } from './etcd-config/paths.ts';
 import { getEtcdctlOptions } from './etcdctl-options.ts';
-import { getImageDefaults } from './image-defaults.ts';
+import { getImageDefaults } from './etcd-config/image-defaults.ts';
 import { getRejoinRequirements } from './rejoin.ts';
 import { hasSignOfEtcd } from './signs.ts';
 import { findContainingMount, getMounts } from './volumes.ts';
@@ -21,7 +21,7 @@ export function listMemberSetups(pod: Pod) {
 }
 
 function getMemberSetup(container: Container, pod: Pod) {
-  const etcdOptions = getEtcdOptions(container, pod);
+  const etcdOptions = guessEtcdOptions(container, pod);
   const mounts = getMounts(container, pod);
   const paths = getEtcdPaths(container, pod);
   const dataDir = paths.dataDir ?? getImageDefaults(container).dataDir ?? '.';

@@ -2,10 +2,10 @@ import type { Metadata } from '../objects/metadata.ts';
 import { parsePod, type Container, type ContainerStatus, type Pod } from '../objects/pod.ts';
 import { nonEmpty, toStringMap } from '../text/json.ts';
 import { getLongRunningContainers, listContainerStatuses, mayChangeDirectory, mayHideOptions } from './containers.ts';
-import { getEtcdOptions } from './etcd-options.ts';
-import { getEtcdPaths } from './etcd-paths.ts';
+import { guessEtcdOptions } from './etcd-config/options.ts';
+import { getEtcdPaths } from './etcd-config/paths.ts';
 import { onlyIdles } from './idle.ts';
-import { getImageDefaults } from './image-defaults.ts';
+import { getImageDefaults } from './etcd-config/image-defaults.ts';
 import { hasSignOfEtcd } from './signs.ts';
 import { getMounts, type Mount } from './volumes.ts';
 
@@ -114,7 +114,7 @@ function findController({ ownerReferences = [] }: Metadata): PodSnapshot['owner'
 }
 
 export function toContainerSnapshot(container: Container, pod: Pod): ContainerSnapshot {
-  const { getValue: getOption } = getEtcdOptions(container, pod);
+  const { getValue: getOption } = guessEtcdOptions(container, pod);
   const { dataDir, walDir, configFile } = getEtcdPaths(container, pod);
   const imageDefaults = getImageDefaults(container);
   return {

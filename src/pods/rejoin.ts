@@ -1,7 +1,7 @@
 import type { Container } from '../objects/pod.ts';
 import { getCommandLine, startsEtcdDirectly } from './containers.ts';
-import type { OptionLookup } from './etcd-options.ts';
-import { getImageDefaults } from './image-defaults.ts';
+import type { OptionLookup } from './etcd-config/options.ts';
+import { getImageDefaults } from './etcd-config/image-defaults.ts';
 
 const STATE_SETTING = /-initial-cluster-state\b|\bETCD_INITIAL_CLUSTER_STATE=/g;
 

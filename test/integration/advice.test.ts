@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, inject, test, onTestFinished } from 'vitest';
-import { getEtcdOptions } from '../../src/pods/etcd-options.ts';
+import { guessEtcdOptions } from '../../src/pods/etcd-config/options.ts';
 import { getEtcdctlOptions } from '../../src/pods/etcdctl-options.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import { guardFile, guardFor } from '../harness/guard/guard-process.ts';
@@ -59,7 +59,7 @@ test('gives etcdctl the options that reach a member with --auto-tls', async () =
   const args = [`--listen-client-urls=${selfSigned.member('a').clientUrl}`, '--auto-tls'];
   for (const more of [[], ['--trusted-ca-file=/ignored.crt']]) {
     const container = { name: 'etcd', args: [...args, ...more] };
-    const { flags } = getEtcdctlOptions(container, getEtcdOptions(container, {}));
+    const { flags } = getEtcdctlOptions(container, guessEtcdOptions(container, {}));
     expect(await etcdctl([...(flags ?? []), 'member', 'list'])).toMatchObject({
       exitCode: 0,
       stdout: expect.stringContaining(', started, a, '),

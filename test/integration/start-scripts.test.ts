@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { UNKNOWN_VALUE } from '../../src/pods/etcd-options.ts';
-import { getEtcdPaths } from '../../src/pods/etcd-paths.ts';
+import { UNKNOWN_VALUE } from '../../src/pods/etcd-config/environment.ts';
+import { getEtcdPaths } from '../../src/pods/etcd-config/paths.ts';
 import { countCases, FuzzError, getSeed, Random, report, Tally } from '../fuzz/random.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'start-scripts-'));

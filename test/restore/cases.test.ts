@@ -134,8 +134,10 @@ const COMMANDS: Readonly<Record<string, (input: Input) => unknown>> = {
   peers: async (input) => (await read(input)).peerUrls,
   client: async (input) => (await read(input)).clientFlags.join(' '),
   async folders(input) {
-    const { parts, wal } = (await read(input)).layout;
-    return `renames ${parts.join(' and ')}; WAL in ${wal}`;
+    const { location } = await read(input);
+    if (location.kind === 'unknown') throw new RefusalError(location.refusal);
+    const { parts, wal } = location.layout;
+    return `${location.kind === 'guess' ? 'if confirmed, ' : ''}renames ${parts.join(' and ')}; WAL in ${wal}`;
   },
 };
 

@@ -1,4 +1,4 @@
-import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
+import { UNKNOWN_VALUE } from '../../pods/etcd-config/environment.ts';
 import { findTlsEtcdctl } from './etcdctl.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
 

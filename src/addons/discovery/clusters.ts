@@ -1,6 +1,6 @@
 import { type LabelSelector, matchesLabels, type LabelRequirement } from '../../kubernetes/guards/label-selector.ts';
 import { compareNames } from '../../text/compare-names.ts';
-import type { ConfigSources } from '../../kubernetes/members/etcd-settings.ts';
+import type { ConfigSources } from '../../pods/etcd-config/settings.ts';
 import { getLabels, findMember, type Member } from '../../kubernetes/members/member.ts';
 import { getHeadlessSelector, getOperatorServiceName } from './operators.ts';
 import { getInitialHosts, getPeerHosts, isSameHost } from './peers.ts';

@@ -1,5 +1,5 @@
 import { getLongRunningContainers } from '../../pods/containers.ts';
-import { getEtcdOptions } from '../../pods/etcd-options.ts';
+import { guessEtcdOptions } from '../../pods/etcd-config/options.ts';
 import type { ConfiguredContainer } from './namespace-data.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 
@@ -8,7 +8,7 @@ export function findTlsEtcdctl(object: Pod): ConfiguredContainer | null {
   const candidates = getLongRunningContainers(object.spec ?? {}).map((container) => {
     // The options of etcdctl come from the probes' command lines and the container's environment.
     const probeContainer = { ...container, command: getEtcdctlProbeArgs(container), args: [] };
-    return { container, object, settings: getEtcdOptions(probeContainer, object, 'ETCDCTL') };
+    return { container, object, settings: guessEtcdOptions(probeContainer, object, 'ETCDCTL') };
   });
   return candidates.find(usesTls) ?? null;
 }

@@ -1,8 +1,8 @@
 import type { ListSizeLimit } from '../../kubernetes/api/api.ts';
 import { configMapsIn, secretsIn } from '../../kubernetes/api/resources.ts';
-import { listConfigMapNames, type ConfigSources } from '../../kubernetes/members/etcd-settings.ts';
+import { listConfigMapNames, type ConfigSources } from '../../pods/etcd-config/settings.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
-import type { OptionLookup } from '../../pods/etcd-options.ts';
+import type { OptionLookup } from '../../pods/etcd-config/options.ts';
 import { findMountedKey, type KeySource } from '../../pods/mounted-file.ts';
 import { getMounts } from '../../pods/volumes.ts';
 import { toStringMap } from '../../text/json.ts';

@@ -1,4 +1,4 @@
-import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
+import { UNKNOWN_VALUE } from '../../pods/etcd-config/environment.ts';
 import { nonEmpty } from '../../text/json.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
 import { startsEtcdDirectly } from '../../pods/containers.ts';

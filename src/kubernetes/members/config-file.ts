@@ -1,18 +1,11 @@
-import { parse } from 'yaml';
 import type { ConfigMap } from '../../objects/kinds.ts';
-import { getOwn, nonEmpty, toRecord } from '../../text/json.ts';
-import { appendLikelyCause } from '../../text/paste-artifacts.ts';
+import { getOwn } from '../../text/json.ts';
+import { parseConfigFile } from '../../pods/etcd-config/config-file.ts';
 import { listFileSources } from '../../pods/mounted-file.ts';
 import type { ContainerSnapshot, EtcdOptions, PodSnapshot } from '../../pods/pod.ts';
 import type { DataRetention } from '../../decision/situation.ts';
 import { getEtcdContainers, getVerifiedDataRetention } from './data-retention.ts';
 import { ApiError, orApiError } from '../api/api.ts';
-
-/**
- * The largest config file that is parsed. Parsing blocks the event loop, and 1 MiB of YAML can take minutes. etcd's
- * sample config is 4 KiB, including comments.
- */
-export const MAX_CONFIG_FILE_LENGTH = 16_384;
 
 /** Reads a ConfigMap of the pod's namespace. */
 export type ReadConfigMap = (name: string) => Promise<ConfigMap | null>;
@@ -68,15 +61,9 @@ async function readConfigFile(
 
 /** Parses the paths in a config file. With a config file, etcd ignores flags and environment variables. */
 function parsePaths(text: string, { etcd }: ContainerSnapshot): Partial<EtcdOptions> | Error {
-  if (text.length > MAX_CONFIG_FILE_LENGTH) return new Error('it is larger than 16 KiB');
-  try {
-    // Repeated keys are allowed because etcd accepts them and uses the last. The log level 'error' hides warnings;
-    // 'silent' would also suppress parse errors, and a broken file would then yield the default paths.
-    const options = toRecord(parse(text, { logLevel: 'error', uniqueKeys: false }));
-    const path = (name: string): string | null => nonEmpty(options[name]);
-    const listenClientUrls = path('listen-client-urls') ?? etcd.listenClientUrls;
-    return { dataDir: path('data-dir'), walDir: path('wal-dir'), configFile: null, listenClientUrls };
-  } catch (error) {
-    return new Error(appendLikelyCause('it is not YAML', text, error));
-  }
+  const options = parseConfigFile(text);
+  if (options instanceof Error) return options;
+  const { getValue } = options;
+  const listenClientUrls = getValue('listen-client-urls') ?? etcd.listenClientUrls;
+  return { dataDir: getValue('data-dir'), walDir: getValue('wal-dir'), configFile: null, listenClientUrls };
 }

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
+import { UNKNOWN_VALUE } from '../../pods/etcd-config/environment.ts';
 import type { ContainerSnapshot, PodSnapshot } from '../../pods/pod.ts';
 import { findContainingMount, type Mount } from '../../pods/volumes.ts';
 import type { DataRetention } from '../../decision/situation.ts';

@@ -6,7 +6,7 @@ import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import type { Stored } from '../api/api.ts';
 import { isJobPod } from './pod-facts.ts';
-import { getEtcdSettings, type ConfigSources, type EtcdSettings } from './etcd-settings.ts';
+import { guessEtcdSettings, type ConfigSources, type EtcdSettings } from '../../pods/etcd-config/settings.ts';
 
 /** An etcd member, as recognised from the spec of its pod. */
 export interface Member {
@@ -51,7 +51,7 @@ export function findMember(object: Pod, configMaps: ConfigSources): Member | nul
   const candidates = getLongRunningContainers(object.spec)
     .filter((container) => !isProxy(container))
     .map((container) => {
-      const settings = getEtcdSettings(container, object, configMaps);
+      const settings = guessEtcdSettings(container, object, configMaps);
       return {
         pod,
         object,

@@ -1,15 +1,15 @@
 import type { Container, Pod } from '../../objects/pod.ts';
 import { getCommandLine, getLongRunningContainers, mayHideOptions } from '../../pods/containers.ts';
-import { UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
-import { getEtcdPaths } from '../../pods/etcd-paths.ts';
+import { UNKNOWN_VALUE } from '../../pods/etcd-config/environment.ts';
+import { getEtcdPaths } from '../../pods/etcd-config/paths.ts';
 import { onlyIdles } from '../../pods/idle.ts';
 import { toContainerSnapshot, type ContainerSnapshot } from '../../pods/pod.ts';
 import { ApiError, isTransient, orApiError } from '../api/api.ts';
 import { applyConfigFile, type ReadConfigMap } from './config-file.ts';
 import { getDataRetention, getEtcdContainers } from './data-retention.ts';
-import { inlineConfigMaps, listConfigMapNames, type ConfigSources } from './etcd-settings.ts';
+import { inlineConfigMaps, listConfigMapNames, type ConfigSources } from '../../pods/etcd-config/settings.ts';
 import type { LivePod } from './live-pod.ts';
-import { mayNameEphemeralDirectory, withoutGeneratedConfigFile } from './generated-config.ts';
+import { mayNameEphemeralDirectory, withoutGeneratedConfigFile } from '../../pods/etcd-config/generated-config.ts';
 
 /** A container with the options that its ConfigMaps add. */
 interface ResolvedContainer {

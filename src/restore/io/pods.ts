@@ -75,13 +75,14 @@ export class Pods {
     const shell = await this.#startWorker(member, worker, work);
     const assignments = (await shell.run('variables')).matchAll(/([^=\0]+)=([^\0]*)/g);
     const variables = new Map([...assignments].map(([, variable = '', value = '']) => [variable, value]));
-    const settings = await readSettings({
+    const { location, ...others } = await readSettings({
       member,
       variables,
       flags,
       isOnlyMember: etcd.pods.length === 1,
       readFile: (path) => shell.run('show', path),
     });
+    const settings = { ...others, layout: location.kind === 'certain' ? location.layout : refuse(location.refusal) };
     const { tools, version } =
       task.kind === 'undo'
         ? { tools: shell, version: undefined }

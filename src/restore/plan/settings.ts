@@ -1,13 +1,14 @@
 /* Reads a member's settings from its pod spec, and from the variables and files that an ephemeral container sees. */
 import { posix } from 'node:path';
-import { escapeDollars, parseConfigSettings } from '../../kubernetes/members/etcd-settings.ts';
+import { guessConfigFile } from '../../pods/etcd-config/config-file.ts';
 import { getCommandLine } from '../../pods/containers.ts';
-import { getEtcdOptions, UNKNOWN_VALUE, type OptionLookup } from '../../pods/etcd-options.ts';
+import { escapeDollars, UNKNOWN_VALUE } from '../../pods/etcd-config/environment.ts';
+import { guessEtcdOptions, NO_OPTIONS, type OptionLookup } from '../../pods/etcd-config/options.ts';
 import type { Quota } from './capacity.ts';
 import { buildLayout, type Layout } from './folders.ts';
 import type { Member } from './members.ts';
 import { parseInitialCluster, type Peer } from './membership.ts';
-import { refuse } from './refusals.ts';
+import { refuse, type Refusal } from './refusals.ts';
 
 /** An ephemeral container can't mount a subPath, so it mounts each whole volume under this directory. */
 export const VOLUMES = '/volumes';
@@ -32,8 +33,21 @@ export interface ContainerView {
   readonly readFile: (path: string) => Promise<string>;
 }
 
-export interface Settings {
+/** Where a member's files are, as far as its pod shows. `refusal` applies unless the volume settles the question. */
+export type DataLocation =
+  | { readonly kind: 'certain'; readonly layout: Layout }
+  /** The only candidate. etcd's files in it confirm the guess. */
+  | { readonly kind: 'guess'; readonly layout: Layout; readonly refusal: Refusal }
+  /** Any of the candidates may hold stale files of etcd, and the data may also be somewhere else. */
+  | { readonly kind: 'unknown'; readonly candidates: readonly Layout[]; readonly refusal: Refusal };
+
+/** The settings of a member whose files have been located. */
+export interface Settings extends Omit<PodSettings, 'location'> {
   readonly layout: Layout;
+}
+
+export interface PodSettings {
+  readonly location: DataLocation;
   readonly peerUrls: string;
   /** The members in --initial-cluster, except those whose URL can't be determined from the pod. */
   readonly initialPeers: readonly Peer[];
@@ -46,7 +60,7 @@ export interface Settings {
   readonly restoresItself: boolean;
 }
 
-export async function readSettings(view: ContainerView): Promise<Settings> {
+export async function readSettings(view: ContainerView): Promise<PodSettings> {
   const { name: pod, container } = view.member;
   const options = await readOptions(view);
   const data = locateOnClaim(view, options.require('data-dir'));
@@ -58,8 +72,9 @@ export async function readSettings(view: ContainerView): Promise<Settings> {
   const hook = await readScripts(view, container.lifecycle?.preStop?.exec?.command ?? [], 'anywhere');
   const isOn = (name: string): boolean => /^(yes|true|1)$/i.test(view.variables.get(name) ?? '');
   const isHookOff = hook.includes('ETCD_DISABLE_PRESTOP') && isOn('ETCD_DISABLE_PRESTOP');
+  const layout = buildLayout(data.path, walDir === null ? null : locateOnClaim(view, walDir).path, data.isMountPoint);
   return {
-    layout: buildLayout(data.path, walDir === null ? null : locateOnClaim(view, walDir).path, data.isMountPoint),
+    location: { kind: 'certain', layout },
     peerUrls,
     initialPeers: readInitialPeers(options),
     quota: readQuota(options),
@@ -72,7 +87,7 @@ export async function readSettings(view: ContainerView): Promise<Settings> {
 
 /** Refuses the restore if stopping or starting a member would break the restored cluster. */
 export function checkRestart(
-  members: readonly { readonly pod: string; readonly settings: Settings }[],
+  members: readonly { readonly pod: string; readonly settings: Omit<PodSettings, 'location'> }[],
   mayHaveQuorum: boolean,
 ): void {
   for (const { pod, settings } of members) {
@@ -114,7 +129,7 @@ async function readOptions(view: ContainerView): Promise<Options> {
   const started = lookUp(view, script);
   const configFile = findFlag(view, view.flags.join(' '), 'config-file') ?? started.getValue('config-file');
   // With a config file, etcd ignores flags and variables.
-  const configured = configFile === null ? null : parseConfigSettings(await readMounted(view, configFile));
+  const configured = configFile === null ? null : (guessConfigFile(await readMounted(view, configFile)) ?? NO_OPTIONS);
   const peek = (flag: string): string | null =>
     findFlag(view, view.flags.join(' '), flag) ??
     (configured === null ? (findFlag(view, script, flag) ?? started.getValue(flag)) : configured.getValue(flag));
@@ -138,7 +153,7 @@ async function readOptions(view: ContainerView): Promise<Options> {
 function lookUp({ member, variables }: ContainerView, script: string): OptionLookup {
   const env = [...variables].map(([name, value]) => ({ name, value: escapeDollars(value) }));
   const plain = script.replaceAll(/\$+\(hostname\)|`hostname`/g, '$${HOSTNAME}').replaceAll(/["']/g, '');
-  return getEtcdOptions({ name: member.container.name, env, command: [` ${plain}`] }, member.pod);
+  return guessEtcdOptions({ name: member.container.name, env, command: [` ${plain}`] }, member.pod);
 }
 
 /** Returns the value that a script sets for the flag. If the script sets different values, the result is unknown. */

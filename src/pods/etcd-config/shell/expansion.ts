@@ -1,4 +1,4 @@
-import { UNKNOWN_VALUE } from '../etcd-options.ts';
+import { UNKNOWN_VALUE } from '../environment.ts';
 import { findEnd } from './tokens.ts';
 
 /** Returns the value of a shell variable, in which unknown parts are UNKNOWN_VALUE, or undefined if it is not set. */

@@ -1,4 +1,4 @@
-import { createExpansionLimiter, UNKNOWN_VALUE } from '../etcd-options.ts';
+import { createExpansionLimiter, UNKNOWN_VALUE } from '../environment.ts';
 import type { Command } from './commands.ts';
 import { expandToFields, expandToText, type ReadVariable } from './expansion.ts';
 

@@ -1,11 +1,11 @@
-import { parse } from 'yaml';
-import { getEtcdOptions, UNKNOWN_VALUE, type OptionLookup } from '../../pods/etcd-options.ts';
 import type { Container, EnvFromSource, EnvVar, Pod } from '../../objects/pod.ts';
-import { getCommandLine } from '../../pods/containers.ts';
-import { asRecord, getOwn, toList, nonEmpty, toRecord, type Json } from '../../text/json.ts';
-import { listVolumeSources, findMountedKey } from '../../pods/mounted-file.ts';
-import { getMounts } from '../../pods/volumes.ts';
-import { MAX_CONFIG_FILE_LENGTH } from './config-file.ts';
+import { getOwn } from '../../text/json.ts';
+import { getCommandLine } from '../containers.ts';
+import { listVolumeSources, findMountedKey } from '../mounted-file.ts';
+import { getMounts } from '../volumes.ts';
+import { guessConfigFile, recognizeConfigFile } from './config-file.ts';
+import { escapeDollars, UNKNOWN_VALUE } from './environment.ts';
+import { guessEtcdOptions, NO_OPTIONS, type OptionLookup } from './options.ts';
 
 /**
  * The data of a namespace's ConfigMaps, by name. A ConfigMap without an entry was not read. Secrets are included as
@@ -25,16 +25,16 @@ export interface EtcdSettings extends OptionLookup {
 }
 
 /** Returns the settings of the etcd that runs in this container. */
-export function getEtcdSettings(container: Container, pod: Pod, configMaps: ConfigSources): EtcdSettings {
+export function guessEtcdSettings(container: Container, pod: Pod, configMaps: ConfigSources): EtcdSettings {
   const inlined = inlineConfigMaps({ container, pod, configMaps });
   const isPartial = (inlined.envFrom ?? []).length > 0;
-  const settings = { ...getEtcdOptions(inlined, pod), unreadableConfigFile: null, isPartial };
+  const settings = { ...guessEtcdOptions(inlined, pod), unreadableConfigFile: null, isPartial };
   const path = settings.getValue('config-file');
   const hasMemberOptions = ['listen-client-urls', 'initial-cluster'].some((name) => settings.getValue(name) !== null);
   if (path === null && hasMemberOptions) return settings;
   const file = findConfigFile(path, { container, pod, configMaps });
-  if (file !== null) return toSettings(file);
-  return path === null ? settings : { ...toSettings({}), unreadableConfigFile: formatPath(path) };
+  if (file !== null) return { ...file, unreadableConfigFile: null, isPartial: false };
+  return path === null ? settings : { ...NO_OPTIONS, unreadableConfigFile: formatPath(path), isPartial: false };
 }
 
 /** The maximum number of files that are parsed in search of the config file. */
@@ -44,14 +44,14 @@ const MAX_PARSED_FILES = 4;
  * Returns the config file that is mounted at `path`. If none is, searches the pod's other files, starting with those
  * that the command names. A script may copy one of them to `path`, or a wrapper may fetch one from a sidecar.
  */
-function findConfigFile(path: string | null, { container, pod, configMaps }: FileContext): Json | null {
+function findConfigFile(path: string | null, { container, pod, configMaps }: FileContext): OptionLookup | null {
   const [mounted] = path === null ? [] : getFileContents([path], { container, pod, configMaps });
-  if (mounted !== undefined) return parseMapping(mounted);
+  if (mounted !== undefined) return guessConfigFile(mounted);
   const allFiles = listConfigMapNames(pod).flatMap((name) => Object.values(configMaps.get(name) ?? {}));
   const candidates = [...new Set([...getFilesInCommand({ container, pod, configMaps }), ...allFiles])]
     .filter((text) => /listen-client-urls|initial-cluster/.test(text))
     .slice(0, MAX_PARSED_FILES);
-  return candidates.map(parseConfigFile).find((file) => file !== null) ?? null;
+  return candidates.map(recognizeConfigFile).find((file) => file !== null) ?? null;
 }
 
 /** Formats a path for a message, with an ellipsis for unknown parts. */
@@ -70,48 +70,6 @@ export function listConfigMapNames({ spec }: Pod): readonly string[] {
     ...env.map(({ valueFrom }) => valueFrom?.configMapKeyRef?.name ?? ''),
   ]);
   return [...new Set([...volumes, ...variables])].filter((name) => name !== '');
-}
-
-/** The section of a config file that holds the client TLS options. */
-const CLIENT_TLS_SECTION = 'client-transport-security';
-
-/** Returns the settings in the text of a config file. There are none if it can't be parsed. */
-export function parseConfigSettings(text: string): OptionLookup {
-  return toSettings(parseMapping(text) ?? {});
-}
-
-function toSettings(file: Json): EtcdSettings {
-  const peerTls = Object.entries(toRecord(file['peer-transport-security']));
-  const peerOptions = Object.fromEntries(peerTls.map(([name, value]) => [`peer-${name}`, value]));
-  const options = { ...file, ...peerOptions, ...toRecord(file[CLIENT_TLS_SECTION]) };
-  return {
-    getValue: (name) => nonEmpty(flattenStrings(options[name]).join(',')),
-    isOn: (name) => options[name] === true,
-    unreadableConfigFile: null,
-    isPartial: false,
-  };
-}
-
-/** Flattens a config value, which is a string, a number, a list, or a map with an entry for each member. */
-function flattenStrings(value: unknown): readonly string[] {
-  if (typeof value === 'string' || typeof value === 'number') return [String(value)];
-  return Object.values(asRecord(value) ?? toList(value)).flatMap(flattenStrings);
-}
-
-/** Parses an etcd config file. Returns null if the text is something else. */
-function parseConfigFile(text: string): Json | null {
-  const file = parseMapping(text);
-  return file !== null && ('listen-client-urls' in file || 'initial-cluster' in file) ? file : null;
-}
-
-/** Parses a YAML mapping. Returns null if the text is not one, or is too long. */
-function parseMapping(text: string): Json | null {
-  if (text.length > MAX_CONFIG_FILE_LENGTH) return null;
-  try {
-    return asRecord(parse(text, { logLevel: 'silent', uniqueKeys: false }));
-  } catch {
-    return null;
-  }
 }
 
 /**
@@ -174,12 +132,4 @@ function getFileContents(paths: readonly string[], { container, pod, configMaps 
     const name = source.kind === 'ConfigMap' ? source.name : `Secret/${source.name}`;
     return getOwn(configMaps.get(name), source.key) ?? [];
   });
-}
-
-/**
- * Escapes `$` as `$$`, so that `$(NAME)` stays literal once the text is inlined into `env` or `args`. Kubernetes does
- * not expand `$(NAME)` in text from a ConfigMap.
- */
-export function escapeDollars(text: string): string {
-  return text.replaceAll('$', '$$$$');
 }

@@ -1,4 +1,4 @@
-import { getOwn } from '../../text/json.ts';
+import { getOwn } from '../../../text/json.ts';
 import { tokenize } from './tokens.ts';
 
 /** A simple command of a script. */

@@ -1,8 +1,9 @@
-import type { Container, Pod } from '../objects/pod.ts';
-import { nonEmpty } from '../text/json.ts';
-import { quoteForShell } from '../text/shell.ts';
-import { getCommandLine } from './containers.ts';
-import { buildEnvironment, getEtcdOptions, toVariableName, UNKNOWN_VALUE } from './etcd-options.ts';
+import type { Container, Pod } from '../../objects/pod.ts';
+import { nonEmpty } from '../../text/json.ts';
+import { quoteForShell } from '../../text/shell.ts';
+import { getCommandLine } from '../containers.ts';
+import { buildEnvironment, UNKNOWN_VALUE } from './environment.ts';
+import { guessEtcdOptions, toVariableName } from './options.ts';
 import { parseCommands } from './shell/commands.ts';
 import { trace, type TracedCommand } from './shell/trace.ts';
 
@@ -25,7 +26,7 @@ function createLookup(container: Container, pod: Pod): (name: string) => string 
   const commandLine = getCommandLine(container);
   const [program = ''] = commandLine;
   const hasOnlyFlags = isEtcd(program) || program.startsWith('--');
-  if (hasOnlyFlags || !commandLine.some(isScript)) return getEtcdOptions(container, pod).getValue;
+  if (hasOnlyFlags || !commandLine.some(isScript)) return guessEtcdOptions(container, pod).getValue;
   const environment = buildEnvironment(container, pod);
   const words = commandLine.map((word) => environment.expand(word));
   const text = [...words, ...(container.env ?? []).map(({ value }) => value)].join('\n');

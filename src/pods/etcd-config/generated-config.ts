@@ -1,8 +1,8 @@
 import type { Container, Pod } from '../../objects/pod.ts';
-import { buildEnvironment, UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
-import type { ContainerSnapshot } from '../../pods/pod.ts';
-import { findContainingMount, getMounts } from '../../pods/volumes.ts';
-import type { ConfigSources } from './etcd-settings.ts';
+import { buildEnvironment, UNKNOWN_VALUE } from './environment.ts';
+import type { ContainerSnapshot } from '../pod.ts';
+import { findContainingMount, getMounts } from '../volumes.ts';
+import type { ConfigSources } from './settings.ts';
 
 // A start script may write etcd's config file while it runs. The path of that file says nothing about the data.
 

@@ -1,5 +1,5 @@
-import type { Container } from '../objects/pod.ts';
-import { mayChangeDirectory } from './containers.ts';
+import type { Container } from '../../objects/pod.ts';
+import { mayChangeDirectory } from '../containers.ts';
 
 /** The defaults of an etcd image, which apply unless the pod overrides them. Null means unknown. */
 export interface ImageDefaults {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { getEtcdSettings } from '../../../src/kubernetes/members/etcd-settings.ts';
-import { UNKNOWN_VALUE } from '../../../src/pods/etcd-options.ts';
+import { guessEtcdSettings } from '../../../src/pods/etcd-config/settings.ts';
+import { UNKNOWN_VALUE } from '../../../src/pods/etcd-config/environment.ts';
 
 test('treats variables that expand exponentially as unknown', () => {
   const doubling = Array.from({ length: 20 }, (_, at) => ({
@@ -8,7 +8,7 @@ test('treats variables that expand exponentially as unknown', () => {
     value: `$(V${at})$(V${at})`,
   }));
   const env = [{ name: 'V0', value: 'x' }, ...doubling];
-  const { getValue } = getEtcdSettings({ name: 'etcd', env, args: ['--data-dir=$(V20)', '--name=a'] }, {}, new Map());
+  const { getValue } = guessEtcdSettings({ name: 'etcd', env, args: ['--data-dir=$(V20)', '--name=a'] }, {}, new Map());
   expect([getValue('data-dir') === UNKNOWN_VALUE, getValue('name')]).toEqual([true, 'a']);
 });
 
@@ -20,7 +20,7 @@ test('does not read a config file that is too long', () => {
   const pod = { spec: { volumes: [{ name: 'config', configMap: { name: 'kv' } }] } };
   const parseWithComments = (comments: number) => {
     const file = `${'#\n'.repeat(comments)}listen-client-urls: http://0.0.0.0:2379`;
-    return getEtcdSettings({ name: 'etcd', ...container }, pod, new Map([['kv', { file }]])).unreadableConfigFile;
+    return guessEtcdSettings({ name: 'etcd', ...container }, pod, new Map([['kv', { file }]])).unreadableConfigFile;
   };
   expect([parseWithComments(4_000), parseWithComments(9_000)]).toEqual([null, '/config/file']);
 });

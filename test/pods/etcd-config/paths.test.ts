@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Container } from '../../src/objects/pod.ts';
-import { UNKNOWN_VALUE } from '../../src/pods/etcd-options.ts';
-import { getEtcdPaths } from '../../src/pods/etcd-paths.ts';
+import type { Container } from '../../../src/objects/pod.ts';
+import { UNKNOWN_VALUE } from '../../../src/pods/etcd-config/environment.ts';
+import { getEtcdPaths } from '../../../src/pods/etcd-config/paths.ts';
 
 /** Returns the data directory, with `?` for each unknown part. */
 function readDataDir(script: string, container: Partial<Container> = {}): string | undefined {
