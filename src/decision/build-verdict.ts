@@ -65,12 +65,15 @@ function buildAllowWarnings(context: RuleContext, { reason, reserve, successor }
   if (data.kind === 'lost' && mayWarnOfDataLoss) {
     warnings.push(`${getTargetName(context)} keeps its data ${data.where}: the data is deleted with the pod.`);
   }
-  if (successor !== undefined) {
-    warnings.push(
-      `Leadership of ${formatClusterName(context)} would be moved from ${getTargetName(context)} to ${successor} first.`,
-    );
-  }
+  if (successor !== undefined) warnings.push(describeTransfer(context, successor));
   return warnings.map(toSingleLine).filter((text) => text !== '');
+}
+
+function describeTransfer(context: RuleContext, successor: string): string {
+  const transfer = `of ${formatClusterName(context)} would be moved from ${getTargetName(context)} to ${successor} first`;
+  return context.situation.isAuditMode
+    ? `Audit mode transfers no leadership. When enforcing, leadership ${transfer}.`
+    : `Leadership ${transfer}.`;
 }
 
 /** Returns the warning about a CORRUPT alarm, or an empty string if there is none. */

@@ -356,6 +356,8 @@ export interface Situation {
    * denial.
    */
   readonly operatorCheck?: OperatorCheck;
+  /** Changes only the wording: in audit mode, no message may say that something is kept or transferred. */
+  readonly isAuditMode?: boolean;
 }
 
 /** The data that a review has gathered about a cluster, for any kind of object under review. */

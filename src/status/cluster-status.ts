@@ -375,8 +375,7 @@ const LEADER_PROBLEMS = {
 
 const CORRUPT_ALARM_WITHOUT_MEMBER = {
   reason: 'CorruptAlarm',
-  message:
-    "etcd has a CORRUPT alarm that names no member: writes are refused, no voter's data may be deleted, and leadership is not transferred",
+  message: 'etcd has a CORRUPT alarm that names no member: writes are refused, and any voter may have the damaged data',
 };
 
 function buildHealthyCondition(view: ClusterView): ConditionState {

@@ -56,7 +56,7 @@ export const METRICS = {
     name: 'etcdguard_audited_denials_total',
     type: 'counter',
     summary:
-      'Reviews that were allowed in audit mode, and that enforcing would deny; dry runs are not counted. One request may cause two reviews.',
+      'Reviews that were allowed in audit mode, and that enforcing would deny; dry runs are not counted. One request may cause two reviews. Each retry counts, also if a PodDisruptionBudget then rejects the eviction.',
     absent: 'Each series is absent until its first review.',
     labels: {
       kind: ['Pod', 'PersistentVolumeClaim', 'StatefulSet', 'ExclusiveLock'],

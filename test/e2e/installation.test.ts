@@ -27,7 +27,7 @@ const SECRET = '/api/v1/namespaces/etcd-guard/secrets/etcd-guard-tls';
 const CONFIGURATION = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
 const MINUTES_MS = 300_000;
 /** The chart's note on an upgrade that replaces no program. */
-const SAME_IMAGE = 'The image is still';
+const SAME_IMAGE = 'This upgrade keeps the image';
 
 /** Helm 3 applies on the client's side only, and has no flag that says so. */
 const APPLIES: readonly (readonly [string, readonly string[]])[] = (

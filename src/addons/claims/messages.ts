@@ -3,6 +3,7 @@ import {
   buildUnprotectAdvice,
   findDeletedOwnerAdvice,
   buildRemoveOwnersAdvice,
+  UNPROTECTED_IN_AUDIT_MODE,
 } from '../../decision/messages/deletion-protection.ts';
 import { findRemainingVoters, getMemberName, type MemberView } from '../../decision/cluster-view.ts';
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
@@ -32,7 +33,10 @@ import { buildAddMembersAdvice } from '../../decision/messages/advice.ts';
  */
 export function formatVerdict({ kind, reason, evaluation, overriddenReason }: ClaimDecision) {
   if (reason === 'DeletionProtected' || (kind === 'deny' && isProtectedAndStopping(evaluation))) {
-    const content = describeProtection(evaluation, overriddenReason);
+    const denial = describeProtection(evaluation, overriddenReason);
+    const content = evaluation.situation.isAuditMode
+      ? { ...denial, why: [`${describeClaimData(evaluation)}. ${UNPROTECTED_IN_AUDIT_MODE}`] }
+      : denial;
     return { message: formatContent(content, evaluation), warnings: [] };
   }
   return formatRowVerdict(kind, reason, evaluation, overriddenReason);

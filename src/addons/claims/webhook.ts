@@ -77,7 +77,7 @@ export function serveKubernetes(
 /** Builds the review of one claim. Its result is null if the claim holds no data of a guarded etcd. */
 function buildClaimReview(
   request: ClaimRequest,
-  { reader, checkOperator, log }: Pick<AddOnContext, 'reader' | 'checkOperator' | 'log'>,
+  { reader, checkOperator, log, mode }: Pick<AddOnContext, 'reader' | 'checkOperator' | 'log' | 'mode'>,
   deadline: Deadline,
 ): ReviewKind<ClaimSnapshot, ClaimSituation, ObjectVerdict | null> {
   const operatorLookup = new OperatorLookup(checkOperator, deadline, decideClaim);
@@ -94,6 +94,7 @@ function buildClaimReview(
       nowMs: Date.now(),
       request,
       claim: { ...request, ...facts },
+      isAuditMode: mode === 'audit',
     }),
     prepare: (situation) => operatorLookup.addTo(situation, request),
     decide(situation, { clusters: [first, ...others] }) {

@@ -1,3 +1,4 @@
+import type { Mode } from '../../webhook/admission/mode.ts';
 import { html, trustMarkup, type Html } from './html.ts';
 import type { PodRow } from './rows.ts';
 
@@ -21,7 +22,7 @@ interface Point {
  * Renders the cluster as SVG, with voters around the leader and learners below. Screen readers announce the diagram as
  * one image, labelled with `description`. The details are in the table next to the diagram.
  */
-export function renderDiagram(rows: readonly PodRow[], description: { id: string; text: string }): Html {
+export function renderDiagram(rows: readonly PodRow[], description: { id: string; text: string }, mode: Mode): Html {
   const leader = rows.find(({ role }) => role === 'Leader') ?? null;
   const voters = rows.filter((row) => row !== leader && row.role !== 'Learner').slice(0, MAX_VOTERS);
   const learners = rows.filter(({ role }) => role === 'Learner').slice(0, MAX_LEARNERS);
@@ -33,9 +34,9 @@ export function renderDiagram(rows: readonly PodRow[], description: { id: string
   return html`<svg class="cluster" viewBox="0 0 ${WIDTH} ${height}" role="img" aria-labelledby="${description.id}">
     <title id="${description.id}">${description.text}</title>
     ${leader !== null && voters.map((row, index) => renderLink(row, centre, points[index] ?? centre))}
-    ${leader === null ? renderNoLeader(centre) : renderMember(leader, centre)}
-    ${voters.map((row, index) => renderMember(row, points[index] ?? centre))}
-    ${learners.length > 0 && renderLearners(learners, bottom)}
+    ${leader === null ? renderNoLeader(centre) : renderMember(leader, centre, mode)}
+    ${voters.map((row, index) => renderMember(row, points[index] ?? centre, mode))}
+    ${learners.length > 0 && renderLearners(learners, bottom, mode)}
     ${rows.length > drawnCount && html`<text class="more" x="${WIDTH - 8}" y="16" text-anchor="end">and ${rows.length - drawnCount} more</text>`}
   </svg>`;
 }
@@ -75,9 +76,9 @@ const HEALTH_ICONS: Readonly<Record<PodRow['health'], Html>> = {
   Unknown: trustMarkup('<text class="question" y="8">?</text>'),
 };
 
-function renderMember(row: PodRow, { x, y }: Point): Html {
+function renderMember(row: PodRow, { x, y }: Point, mode: Mode): Html {
   const { health, role } = row;
-  const caption = getVerdictLabel(row);
+  const caption = getVerdictLabel(row, mode);
   return html`<g transform="translate(${x} ${y})">
     ${role === 'Leader' && CROWN}
     <circle class="member ${health}" r="${role === 'Leader' ? 27 : 23}" />
@@ -88,21 +89,21 @@ function renderMember(row: PodRow, { x, y }: Point): Html {
 }
 
 /** Returns the caption below a member, with the CSS class that sets its colour. */
-function getVerdictLabel({ verdict }: PodRow) {
+function getVerdictLabel({ verdict }: PodRow, mode: Mode) {
   if (verdict === null) return { cssClass: '', text: 'no known pod' };
   if (verdict.terminating) return { cssClass: 'warning', text: 'terminating' };
   if (verdict.reserved) return { cssClass: 'warning', text: 'reserved' };
   if (verdict.reason === 'KnownDown') return { cssClass: 'warning', text: 'down' };
   return verdict.decision === 'allow'
     ? { cssClass: 'ok', text: '✓ deletable' }
-    : { cssClass: 'danger', text: '✕ must stay' };
+    : { cssClass: 'danger', text: mode === 'audit' ? '! would deny' : '✕ must stay' };
 }
 
-function renderLearners(learners: readonly PodRow[], y: number): Html {
+function renderLearners(learners: readonly PodRow[], y: number, mode: Mode): Html {
   const step = WIDTH / (learners.length + 1);
   return html`<line class="border" x1="12" y1="${y + 10}" x2="${WIDTH - 12}" y2="${y + 10}" />
     <text class="more" x="12" y="${y + 26}">learners, without a vote</text>
-    ${learners.map((row, index) => renderMember(row, { x: Math.round(step * (index + 1)), y: y + 66 }))}`;
+    ${learners.map((row, index) => renderMember(row, { x: Math.round(step * (index + 1)), y: y + 66 }, mode))}`;
 }
 
 /** Truncates a name at the start, because the end distinguishes the pods of a StatefulSet. */

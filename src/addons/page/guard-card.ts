@@ -93,6 +93,7 @@ function buildContent(guard: ListedGuard, lastResult: ObservationResult | null):
 
 function buildObservedContent(observation: Observation): CardContent {
   const key = toObjectKey(observation.guard);
+  const mode = getMode(observation);
   const rows = buildRows(observation);
   const [stateText, deletableText] = buildHeadline(observation, rows);
   const description = { id: `guard-${key}-picture`, text: `Cluster ${key}. ${stateText}` };
@@ -103,7 +104,7 @@ function buildObservedContent(observation: Observation): CardContent {
     ${
       rows.length > 0 &&
       html`<div class="cluster-and-pods">
-        ${renderDiagram(rows, description)} ${renderPodTable(key, observation, rows)}
+        ${renderDiagram(rows, description, mode)} ${renderPodTable(key, observation, rows)}
       </div>`
     }`;
   // A cluster that appears healthy but cannot be verified also needs attention.
@@ -116,15 +117,13 @@ function buildObservedContent(observation: Observation): CardContent {
   return {
     health: needsAttention ? 'trouble' : getOverallHealth(observation.view),
     stateText,
-    deletableText: isAuditMode(observation)
-      ? `Not protected in audit mode. When enforcing: ${deletableText}`
-      : deletableText,
+    deletableText: mode === 'audit' ? `Not protected in audit mode. When enforcing: ${deletableText}` : deletableText,
     details,
   };
 }
 
-function isAuditMode({ status }: Observation): boolean {
-  return status.mode === MODE_NAMES.audit;
+function getMode({ status }: Observation): Mode {
+  return status.mode === MODE_NAMES.audit ? 'audit' : 'enforce';
 }
 
 const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Unverifiable', 'AmbiguousGuard']);
@@ -171,7 +170,7 @@ function renderVerdictCell({ verdict, name }: PodRow, observation: Observation):
   const { policy } = observation.guard;
   if (verdict === null) return html`<span class="lag">No pod is known that could be deleted.</span>`;
   const { decision, reason, message } = verdict;
-  const mode = isAuditMode(observation) ? 'audit' : 'enforce';
+  const mode = getMode(observation);
   const handsOffOnDrain =
     mode === 'enforce' &&
     reason === 'LeaderProtected' &&

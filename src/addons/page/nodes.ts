@@ -47,7 +47,10 @@ function listEvictions({ guard, pods, status }: Observation) {
 /** The most nodes that the table shows. Further nodes appear only in `/api/status`. */
 const MAX_NODES = 100;
 
-const COLUMNS = ['Node', 'May it be drained now?', 'Why'];
+const COLUMNS = {
+  enforce: ['Node', 'May it be drained now?', 'Why'],
+  audit: ['Node', 'May it be drained now?', 'Message when enforcing'],
+};
 
 /** Renders the node table. It is empty if no nodes are known, as with guards from files. */
 export function renderNodeTable(nodes: readonly NodeDrainVerdict[], mode: Mode): Html {
@@ -63,7 +66,7 @@ function renderNodesSection(nodes: readonly NodeDrainVerdict[], mode: Mode): Htm
       <code>${formatGuardCommand('check node/NAME node/NAME')}</code>.
     </p>
     <div class="scrolls" role="region" aria-labelledby="nodes-title" tabindex="0">
-      ${renderTable('decisions', COLUMNS, { rows: nodes.slice(0, MAX_NODES).map((node) => renderRow(node, mode)) })}
+      ${renderTable('decisions', COLUMNS[mode], { rows: nodes.slice(0, MAX_NODES).map((node) => renderRow(node, mode)) })}
     </div>
     ${omittedCount > 0 && html`<p class="aside">and ${omittedCount} more: see the JSON.</p>`}
   </section>`;

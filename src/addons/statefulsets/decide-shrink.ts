@@ -8,7 +8,11 @@ import {
   type ClusterView,
   type MemberView,
 } from '../../decision/cluster-view.ts';
-import { buildUnprotectAdvice, type DeletionProtector } from '../../decision/messages/deletion-protection.ts';
+import {
+  buildUnprotectAdvice,
+  UNPROTECTED_IN_AUDIT_MODE,
+  type DeletionProtector,
+} from '../../decision/messages/deletion-protection.ts';
 import { formatSuspendCommand } from '../../decision/messages/guard-command.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { LastCopyRisk } from '../../decision/last-copy.ts';
@@ -45,6 +49,8 @@ export interface Shrink {
   readonly guardManagedBy?: string | undefined;
   /** The step for voters that don't count although they may be healthy. */
   readonly voterAdvice?: Advice | null;
+  /** Changes only the wording: in audit mode, no message may say that something is kept or denied. */
+  readonly isAuditMode?: boolean;
 }
 
 /** The first of the removed pods whose data is, or may be, lost with it. */
@@ -110,14 +116,14 @@ function allowShutdown(shrink: Shrink): ShrinkVerdict | null {
 function decideByCallerAndGuards(shrink: Shrink): ShrinkVerdict | null {
   if (isExempt(shrink.user, shrink.guards)) {
     const note =
-      shrink.operation === 'recreate'
+      shrink.operation === 'recreate' && !shrink.isAuditMode
         ? ". The controller's deletions are still checked: suspend the EtcdGuard, or they stop halfway"
         : '';
     return allowWithWarning(shrink, 'ExemptCaller', `unchecked: policy.exempt names the caller${note}`);
   }
   if (shrink.guards.length === 1) return null;
   const guardNames = formatNames(shrink.guards.map(toObjectKey));
-  const why = `${describeShrink(shrink)} is denied: ${shrink.guards.length} EtcdGuards select its pods (${guardNames}).`;
+  const why = `${describeShrink(shrink)} ${formatDenied(shrink)}: ${shrink.guards.length} EtcdGuards select its pods (${guardNames}).`;
   return deny('AmbiguousGuard', { why: [why], next: [SINGLE_GUARD_ADVICE] });
 }
 
@@ -145,10 +151,12 @@ function removesOnlyFormerVoters({ removedPods, view, lastCopyRisk }: ClusterObs
 function denyProtectedScaleDown(shrink: Shrink, protector: DeletionProtector): ShrinkVerdict {
   const policy = '{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}}';
   const removeMembers: Advice = [`for fewer members, remove them from a healthy etcd first: see ${REMOVAL_LINK}`];
+  const claims = `PVCs of etcd cluster ${toObjectKey(protector)}`;
+  const why = shrink.isAuditMode
+    ? `${describeShrink(shrink)} deletes ${claims} (whenScaled: Delete). ${UNPROTECTED_IN_AUDIT_MODE}`
+    : `${describeShrink(shrink)} would delete ${claims}, which has deletion protection (whenScaled: Delete).`;
   return deny('DeletionProtected', {
-    why: [
-      `${describeShrink(shrink)} would delete PVCs of etcd cluster ${toObjectKey(protector)}, which has deletion protection (whenScaled: Delete).`,
-    ],
+    why: [why],
     next: [
       ...(shrink.to === 0 ? [] : [removeMembers]),
       [
@@ -233,7 +241,7 @@ function decideUnverifiable(shrink: Shrink, observation: ClusterObservation, why
     return allowWithWarning(shrink, 'Unverifiable', `by policy, although ${why}`);
   if (shrink.from === 0 && shrink.deletesClaims) return denyClaimsOfStoppedSet(shrink);
   return deny('Unverifiable', {
-    why: [`${describeShrink(shrink)} is denied: ${why}.`, describeDataLoss(shrink)],
+    why: [`${describeShrink(shrink)} ${formatDenied(shrink)}: ${why}.`, describeDataLoss(shrink)],
     next: [shrink.voterAdvice ?? buildRetryAdvice(observation), ...buildAdvice(shrink)],
   });
 }
@@ -250,7 +258,7 @@ function denyClaimsOfStoppedSet(shrink: Shrink): ShrinkVerdict {
   const retry = areClaimsUnread ? [buildObstacleAdvice({ kind: 'ReadFailed' })] : [];
   return deny('Unverifiable', {
     why: [
-      `Deleting StatefulSet ${name} is denied: it has no replicas, but its PVCs ${fate} deleted with it (persistentVolumeClaimRetentionPolicy).`,
+      `Deleting StatefulSet ${name} ${formatDenied(shrink)}: it has no replicas, but its PVCs ${fate} deleted with it (persistentVolumeClaimRetentionPolicy).`,
       `They may hold the only data of etcd cluster ${toObjectKey(guards[0])}.`,
     ],
     next: [...retry, ['to keep the PVCs, add --cascade=orphan'], buildSuspendAdvice(shrink, 'delete the data')],
@@ -370,13 +378,15 @@ function allowWithWarning(shrink: Shrink, reason: Reason, why: string): ShrinkVe
     : describeLossByRecreation(shrink);
   return {
     ...verdict,
-    warnings: [verdict.message, toSingleLine(lossWarning), describeKeptClaims(shrink)].filter((text) => text !== ''),
+    warnings: [verdict.message, toSingleLine(lossWarning), describeProtection(shrink)].filter((text) => text !== ''),
   };
 }
 
-/** Says that the garbage collector will be refused the claims. Empty if they are not protected. */
-function describeKeptClaims({ protectedBy, operation }: Shrink): string {
+/** Says what becomes of a deleted StatefulSet's claims. Empty if they have no deletion protection. */
+function describeProtection({ protectedBy, operation, isAuditMode, areClaimsUnread }: Shrink): string {
   if (protectedBy === undefined || operation !== 'delete') return '';
+  if (isAuditMode)
+    return `Its data ${areClaimsUnread ? 'may be' : 'is'} deleted with its PVCs. ${UNPROTECTED_IN_AUDIT_MODE}`;
   const { name, namespace } = protectedBy;
   return `Deletion protection keeps its PVCs. To keep them permanently, or to delete them: kubectl describe etcdguard ${name} -n ${namespace}`;
 }
@@ -387,6 +397,10 @@ function allow(reason: Reason, message: string): ShrinkVerdict {
 
 function deny(reason: ShrinkVerdict['reason'], denial: DenialParts): ShrinkVerdict {
   return { kind: 'deny', reason, message: formatDenial(denial), warnings: [] };
+}
+
+function formatDenied({ isAuditMode }: Shrink): string {
+  return isAuditMode ? 'would be denied' : 'is denied';
 }
 
 function describeShrink({ operation, name, from, to, firstOrdinals }: Shrink): string {

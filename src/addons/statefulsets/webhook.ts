@@ -67,6 +67,7 @@ interface GuardedStatefulSet {
  */
 export function serveKubernetes(context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log' | 'mode'>) {
   const { reader, log } = context;
+  const isAuditMode = context.mode === 'audit';
   const reporter: ObjectReporter = {
     mode: context.mode,
     metrics: context.metrics,
@@ -84,7 +85,7 @@ export function serveKubernetes(context: Pick<AddOnContext, 'reader' | 'recordEv
           const timeoutMs = Math.min(getReadTimeoutMs(timing), deadline.remainingMs());
           return wrapApiError(readStatefulSet(request, reader, createTimeBudget(timeoutMs, API_TIMEOUT_MS)));
         };
-        const verdict = await new ReviewLoop(buildShrinkReview(request, read), deadline).run();
+        const verdict = await new ReviewLoop(buildShrinkReview({ ...request, isAuditMode }, read), deadline).run();
         return verdict === null ? [] : [{ request, verdict }];
       };
       const results = (await Promise.all(requests.map(review))).flat();

@@ -88,12 +88,12 @@ export async function dryRunPod(request: DryRunRequest): Promise<DryRunResult | 
   ]);
   if (result === null) return null;
   const verdict = overrideIfUnprotected(result, pod.name, protectionGap);
-  if (verdict.decision === 'deny' && (await isInAuditMode(verdict, api))) request.printNote(AUDIT_MODE_NOTE);
+  if (await isInAuditMode(verdict, api)) request.printNote(AUDIT_MODE_NOTE);
   return verdict;
 }
 
 const AUDIT_MODE_NOTE =
-  'etcd-guard: this installation is in audit mode, and denies nothing. The result shows what enforcing would do.\n';
+  'etcd-guard: this installation is in audit mode: it denies nothing, and transfers no leadership. The result shows what enforcing would do.\n';
 
 /** True if the webhook only reported the denial, or if the status of the pod's EtcdGuard shows audit mode. */
 async function isInAuditMode({ isAuditMode, guard }: DryRunResult, api: CommandApi): Promise<boolean> {

@@ -197,7 +197,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
   ],
   InternalError: [
     [
-      "Denied, since etcd-guard can't find out …",
+      "etcd-guard can't find out …",
       'The message may also say "ran out of time". The API server does not respond to etcd-guard, or a permission or the CRD is missing.',
       'Retry. If the error persists, read the log: `kubectl logs -n etcd-guard deploy/etcd-guard`.',
     ],

@@ -138,7 +138,7 @@ const OTHER_REASONS: Explanations = {
   ],
   WouldDeny: [
     'allowed in audit mode (Event)',
-    'etcd-guard is in audit mode, so it allowed a request that it would deny when enforcing. The message has the reason of that denial in parentheses.',
+    'etcd-guard is in audit mode, so it allowed a request that it would deny when enforcing. The message has the reason of that denial in parentheses. A PodDisruptionBudget or another webhook may still have rejected the request.',
     'Look up that reason. Before you switch to enforcing, make sure that the caller can handle the denial (docs/audit-mode.md).',
   ],
   UnverifiableAllowed: [

@@ -9,6 +9,8 @@ export interface DeletionProtector {
   readonly managedBy: string | null;
 }
 
+export const UNPROTECTED_IN_AUDIT_MODE = 'Deletion protection has no effect in audit mode.';
+
 /** Returns the step that turns deletion protection off. */
 export function buildUnprotectAdvice({ namespace, name, managedBy }: DeletionProtector): Advice {
   const how =

@@ -29,6 +29,12 @@ export function describeRequest({ guard, situation: { request, target } }: RuleC
     : { ...pod, verb: 'evicted yet', isRetried: true };
 }
 
+/** Returns what a denial means for the target, such as `can't be deleted`. In audit mode the target can be deleted. */
+export function describeRestriction(context: RuleContext, { isTransient = false } = {}): string {
+  if (context.situation.isAuditMode) return isTransient ? 'would have to wait' : "can't be spared";
+  return isTransient ? 'has to wait' : `can't be ${describeRequest(context).verb}`;
+}
+
 /** Returns the end of a suggested step, which says whether the user has to retry the request. */
 export function formatRetrySuffix(context: RuleContext): string {
   return describeRequest(context).isRetried === true ? '; a drain retries by itself' : ', then retry';

@@ -31,6 +31,7 @@ import {
 import { formatGuardCommand } from '../messages/guard-command.ts';
 import {
   describeRequest,
+  describeRestriction,
   formatRetrySuffix,
   describeUnhealthyTarget,
   formatClusterName,
@@ -171,7 +172,7 @@ function describeUnconfirmedLeader(context: RuleContext): PodDenial {
 
 function describeConfirmedLeader(context: RuleContext): PodDenial {
   const { handOff } = context.situation;
-  const { subject, verb } = describeRequest(context);
+  const { subject } = describeRequest(context);
   const leaderClause = `${subject} ${context.candidateIds.length > 1 ? 'may lead' : 'leads'} ${formatClusterName(context)}`;
   const handOffFailure = handOff.kind === 'failed' ? `Moving leadership failed (${handOff.cause}).` : '';
   const isAllowedAsFollower = acceptsDowntime(context) && context.remainingHealthyVoters.length > 0;
@@ -180,7 +181,7 @@ function describeConfirmedLeader(context: RuleContext): PodDenial {
     const consequence = `Without it, etcd ${describeRemainingAndRequiredVoters(context)}. ${describeDataAtRisk(context)}`;
     return {
       ...advice,
-      why: [`${leaderClause} and can't be ${verb}: ${cause}.`, handOffFailure, consequence],
+      why: [`${leaderClause} and ${describeRestriction(context)}: ${cause}.`, handOffFailure, consequence],
     };
   }
   if (context.answer?.kind !== 'status') {
@@ -212,7 +213,7 @@ function describeAnsweringLeader(context: RuleContext, leaderClause: string, han
   if (context.situation.proof !== null && failure !== null) {
     return {
       why: [
-        `${leaderClause} and can't be ${describeRequest(context).verb}.`,
+        `${leaderClause} and ${describeRestriction(context)}.`,
         `The others have not shown that they work without it: ${describeProofFailure(failure)}.`,
         handOffFailure,
       ],

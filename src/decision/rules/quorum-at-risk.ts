@@ -18,6 +18,7 @@ import {
 import {
   formatReservationAge,
   describeRequest,
+  describeRestriction,
   formatExpectedVotersSuffix,
   describeRemainingVoters,
   formatClusterSummary,
@@ -86,9 +87,9 @@ export const messages: RuleMessages = {
 };
 
 function describeRequiredVoter(context: RuleContext): PodDenial {
-  const { subject, name, verb } = describeRequest(context);
+  const { subject, name } = describeRequest(context);
   const { cause, isTransient = false, ...advice } = describeVoterShortage(context);
-  const summary = `${subject} ${isTransient ? 'has to wait' : `can't be ${verb}`}: ${cause}.`;
+  const summary = `${subject} ${describeRestriction(context, { isTransient })}: ${cause}.`;
   const consequence = `Without ${name}, ${formatClusterName(context)} ${describeRemainingAndRequiredVoters(context)}. ${describeDataAtRisk(context)}`;
   return { ...advice, why: [summary, consequence] };
 }
@@ -97,7 +98,7 @@ function describeUnusedReservation(context: RuleContext, reservation: Reservatio
   const { request, target } = context.situation;
   const retry = `retry ${formatReservationExpiry(reservation)}`;
   if (request.restart === true) {
-    const why = `${getTargetName(context)} has to wait: its restart or deletion was allowed ${formatReservationAge(reservation)}.`;
+    const why = `${getTargetName(context)} ${describeRestriction(context, { isTransient: true })}: its restart or deletion was allowed ${formatReservationAge(reservation)}.`;
     return { why: [why], next: [[retry]] };
   }
   // A reservation with `handOffTo` may be left from an interrupted hand-off. In that case no deletion was allowed.

@@ -233,11 +233,9 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
   const queriedPods = pods.map(({ name, address }) => (address === null ? name : `${name} at ${address}`));
   const cause = hasSingleCause ? causes[0] : 'no member answers';
   const check = `check etcd's pods. If they run, check port, addresses, tls and auth in spec.members of EtcdGuard ${formatGuardName(context)}`;
+  const outcome = context.situation.isAuditMode ? '' : `, so ${getTargetName(context)} stays`;
   return {
-    why: [
-      `etcd-guard can't reach ${formatClusterName(context)} (${cause}), so ${getTargetName(context)} stays.`,
-      describeDataAtRisk(context),
-    ],
+    why: [`etcd-guard can't reach ${formatClusterName(context)} (${cause})${outcome}.`, describeDataAtRisk(context)],
     next: [findHangingAdvice(context) ?? findOutOfReachAdvice(context.situation) ?? [check]],
     details: hasSingleCause ? formatNames(queriedPods) : describeSilentPods(context),
   };
@@ -264,7 +262,8 @@ function describeUnverifiedDenial(context: RuleContext): PodDenial {
 function describeNotInForce(context: RuleContext): string {
   if (context.guard?.policy.unknown === 'Allow') return '';
   const isConnected = context.view?.memberListState === 'conflicting';
-  return ` EtcdGuard ${formatGuardName(context)} will deny such requests once it has seen a quorum${isConnected ? '' : ': check spec.members'}.`;
+  const verb = context.situation.isAuditMode ? 'report' : 'deny';
+  return ` EtcdGuard ${formatGuardName(context)} will ${verb} such requests once it has seen a quorum${isConnected ? '' : ': check spec.members'}.`;
 }
 
 function describeDoubt(context: RuleContext): string {

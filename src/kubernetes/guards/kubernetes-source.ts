@@ -264,7 +264,7 @@ export async function wrapApiError<T>(
     if (!(error instanceof ApiError)) throw error;
     const advice =
       adviceByCode[error.code] ?? (isTransient(error) ? 'retry once the API server answers.' : 'fix that, then retry.');
-    const message = `Denied, since etcd-guard can't find out ${whatWasRead}: ${error.message}. Next: ${advice}`;
+    const message = `etcd-guard can't find out ${whatWasRead}: ${error.message}. Next: ${advice}`;
     throw new GuardSourceError(message, { cause: error, isTransient: isTransient(error) });
   }
 }

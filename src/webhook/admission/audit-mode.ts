@@ -50,7 +50,8 @@ export function reportAuditedDenial(denial: AuditedDenial, { metrics, recordEven
     reason: 'WouldDeny',
     variant: reason,
     action: 'Allowed',
-    message: `${description} allowed in audit mode. Enforcing would deny it (${reason}): ${getDenialCause(message)}`,
+    // A PodDisruptionBudget or another webhook may still reject the request, so its outcome is unknown.
+    message: `${description} would be denied when enforcing (${reason}): ${getDenialCause(message)}`,
   });
 }
 

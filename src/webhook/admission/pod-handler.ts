@@ -38,8 +38,7 @@ export interface PodHandlerContext extends PodReviewContext {
   readonly monotonicMs: () => number;
 }
 
-const INTERNAL_ERROR_DENIAL =
-  'etcd-guard failed to evaluate this request, so it is denied. Next: retry; its log has the cause.';
+const INTERNAL_ERROR_DENIAL = 'etcd-guard failed to evaluate this request. Next: retry; its log has the cause.';
 
 /** The reasons for allowing a request without having verified that etcd can spare the member. */
 const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Suspended', 'BreakGlass', 'ExemptCaller', 'Unverifiable']);

@@ -71,7 +71,7 @@ async function evaluateAndReply<Request extends object>(
 
 function formatFailureDenial(error: unknown): string | null {
   if (error instanceof OutOfTimeError)
-    return `Denied, since etcd-guard ran out of time: ${error.message}. Next: retry.`;
+    return `etcd-guard ran out of time: ${error.message}. Next: retry.`;
   return error instanceof GuardSourceError ? error.message : null;
 }
 

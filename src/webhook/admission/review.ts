@@ -139,6 +139,7 @@ class PodReview implements PodReviewKind {
       request: this.#request,
       target: restart ? { ...target, data: getDataRetentionOnRestart(target.data) } : target,
       handOff: this.#transfer.state,
+      isAuditMode: this.#context.mode === 'audit',
       ...(endsTooLate && { obstacle: POD_ENDS_TOO_LATE }),
     };
   }

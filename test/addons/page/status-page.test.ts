@@ -369,7 +369,7 @@ describe('in audit mode', () => {
     expect(body).toContain('Audit mode: nothing is protected.');
     // The leader, three nodes and two decisions.
     expect(String(body).match(/>Would deny </g)).toHaveLength(6);
-    expect(body).not.toMatch(/>No <code>|>Failed <code>|Keeps etcd pods|moves leadership/);
+    expect(body).not.toMatch(/>No <code>|>Failed <code>|Keeps etcd pods|moves leadership|must stay|>Why</);
   });
 
   test('the JSON has the mode, and the verdicts of enforcing', async () => {

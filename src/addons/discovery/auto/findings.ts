@@ -108,7 +108,7 @@ export function buildFindingEvent({ involvedObject, reason, why = '', error }: F
 }
 
 /** The reasons of the Events whose messages say that an etcd is protected. */
-const PROTECTING_REASONS: ReadonlySet<string> = new Set(['AutoProtected', 'NotReplaced']);
+const PROTECTING_REASONS: ReadonlySet<string> = new Set(['AutoProtected', 'NotReplaced', 'QuorumNotEnforced']);
 
 /** Rewords an Event that claims protection, for audit mode. */
 export function toAuditEvent(event: NewEvent): NewEvent {

@@ -98,7 +98,7 @@ function buildLock(
 
 /** Describes a problem and its effect on the lock. */
 export function describeProblem(problem: SpecProblem, { enforceable }: Pick<ParsedLock, 'enforceable'>): string {
-  const effect = enforceable === null ? 'so the lock has no effect' : 'so only its readable part is enforced';
+  const effect = enforceable === null ? 'so the lock has no effect' : 'so only its readable part is used';
   return `${formatSpecProblem(problem)}; ${effect}`;
 }
 

@@ -26,7 +26,7 @@ import { ExpectedError } from '../../../text/error.ts';
 const FLUSH_TIMEOUT_MS = 2_000;
 
 const INTERNAL_ERROR_MESSAGE =
-  'etcd-guard failed to check this request against the ExclusiveLocks here, so it is denied. Next: retry; its log has the cause.';
+  'etcd-guard failed to check this request against the ExclusiveLocks here. Next: retry; its log has the cause.';
 
 type LocksContext = Pick<AddOnContext, 'recordEvent' | 'metrics' | 'log' | 'mode'> & {
   readonly api: KubernetesApi;
@@ -61,7 +61,8 @@ export function serveLocks({ api, metrics, log, recordEvent, mode }: LocksContex
   const handle = createReviewHandler({
     parse: parseRequest,
     async evaluate({ reviewId, request, timing }) {
-      const [change, verdict] = await reviewChange(request.change, api, getReadTimeoutMs(timing));
+      const [change, enforced] = await reviewChange(request.change, api, getReadTimeoutMs(timing));
+      const verdict = isAudited(enforced.kind, mode) ? toAuditVerdict(enforced) : enforced;
       report(change, verdict);
       const { kind: decision, reason, message, warnings, lock } = verdict;
       const audit = lock === null ? {} : { decision, reason, lock: toObjectKey(lock) };
@@ -82,6 +83,11 @@ export function serveLocks({ api, metrics, log, recordEvent, mode }: LocksContex
     onMalformed: (error) => logFailure({ err: new ExpectedError(error) }),
   });
   return { path: PATHS.locks, handle, close: () => denials.close(FLUSH_TIMEOUT_MS) };
+}
+
+/** Words a denial like the warning of a lock with `enforcement: Warn`: "would be denied by ExclusiveLock …". */
+function toAuditVerdict(denial: LockVerdict): LockVerdict {
+  return { ...denial, message: `would be ${denial.message}` };
 }
 
 /** Parses the request into a change, with warnings if the object being written is itself a lock. */

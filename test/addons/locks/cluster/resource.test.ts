@@ -170,7 +170,7 @@ test.each([
   [
     { enforcement: 'Audit', until: '2020-01-01T00:00:00Z' },
     [
-      'spec.enforcement: must be Deny or Warn (found "Audit"); so only its readable part is enforced',
+      'spec.enforcement: must be Deny or Warn (found "Audit"); so only its readable part is used',
       'spec.until has passed: the lock has no effect',
     ],
   ],
