@@ -11,6 +11,7 @@ import {
   formatNames,
   getTargetName,
   describeSharedAddress,
+  UNLESS_RETAINED,
 } from './messages/format.ts';
 import { formatRepairLink } from './messages/repair-page.ts';
 
@@ -63,7 +64,8 @@ function buildAllowWarnings(context: RuleContext, { reason, reserve, successor }
   // not added as well.
   const mayWarnOfDataLoss = reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
   if (data.kind === 'lost' && mayWarnOfDataLoss) {
-    warnings.push(`${getTargetName(context)} keeps its data ${data.where}: the data is deleted with the pod.`);
+    const exception = data.viaClaimDeletion ? UNLESS_RETAINED : '';
+    warnings.push(`${getTargetName(context)} keeps its data ${data.where}: the data is deleted with the pod${exception}.`);
   }
   if (successor !== undefined) warnings.push(describeTransfer(context, successor));
   return warnings.map(toSingleLine).filter((text) => text !== '');

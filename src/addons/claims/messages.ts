@@ -16,6 +16,7 @@ import {
   formatNames,
   SINGLE_GUARD_ADVICE,
   describeMissingMemberList,
+  UNLESS_RETAINED,
 } from '../../decision/messages/format.ts';
 import { describeOperatorCheck, formatOperatorWarning } from '../../decision/operator.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
@@ -160,7 +161,8 @@ function describeClaimData(evaluation: ClaimEvaluation): string {
 }
 
 function describeUncheckedAllow(evaluation: ClaimEvaluation, why: string): string {
-  return `etcd-guard allows deleting ${formatClaim(evaluation)} unchecked: ${why}. The data of ${formatNames(evaluation.situation.claim.pods)} is lost with it.`;
+  const { pods, isVolumeLost } = evaluation.situation.claim;
+  return `etcd-guard allows deleting ${formatClaim(evaluation)} unchecked: ${why}. The data of ${formatNames(pods)} is lost with it${isVolumeLost ? '' : UNLESS_RETAINED}.`;
 }
 
 function isScaledToZero({ situation: { guards } }: ClaimEvaluation): boolean {

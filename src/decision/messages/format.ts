@@ -35,6 +35,9 @@ export function describeRestriction(context: RuleContext, { isTransient = false 
   return isTransient ? 'has to wait' : `can't be ${describeRequest(context).verb}`;
 }
 
+/** Qualifies the loss of a deleted PVC's data. etcd-guard has no permission to read the volume's reclaim policy. */
+export const UNLESS_RETAINED = ', unless the volume is retained';
+
 /** Returns the end of a suggested step, which says whether the user has to retry the request. */
 export function formatRetrySuffix(context: RuleContext): string {
   return describeRequest(context).isRetried === true ? '; a drain retries by itself' : ', then retry';

@@ -315,7 +315,7 @@ describe('deleting a PVC without asking etcd', () => {
     const { is, warnings } = await answerTo('data-etcd-2');
     expect(is).toBe('allowed');
     expect(warnings).toEqual([
-      'etcd-guard allows deleting PersistentVolumeClaim data-etcd-2 unchecked: its EtcdGuard is suspended (spec.suspend). The data of etcd-2 is lost with it.',
+      'etcd-guard allows deleting PersistentVolumeClaim data-etcd-2 unchecked: its EtcdGuard is suspended (spec.suspend). The data of etcd-2 is lost with it, unless the volume is retained.',
     ]);
   });
 

@@ -126,7 +126,7 @@ test('allows deleting a healthy follower whose PVC is being deleted, with a warn
   const { kind, reason, warnings } = await judge('etcd-2');
   expect([kind, reason]).toEqual(['allow', 'Spared']);
   expect(warnings).toContain(
-    'etcd-2 keeps its data on PVC data-etcd-2, which is being deleted: the data is deleted with the pod.',
+    'etcd-2 keeps its data on PVC data-etcd-2, which is being deleted: the data is deleted with the pod, unless the volume is retained.',
   );
 });
 
