@@ -99,7 +99,7 @@ jobs:
           - name: repairs 2
             repairs: crashing unannounced stale killed previous hook tools quota recovery
           - name: repairs 3
-            repairs: snapshot members wal replaced colleague ordered digests context
+            repairs: snapshot members wal replaced colleague ordered missing digests context
           - name: release
             release: true
     name: ${{ matrix.part.name }} on ${{ matrix.tool }}

@@ -26,7 +26,7 @@ jobs:
           - name: outages
             nodes: power-loss partition both-replicas-lost restart-all
           - name: repairs with spare nodes
-            nodes: repair-one-lost repair-two-lost repair-two-cut-off
+            nodes: repair-one-lost repair-in-audit-mode repair-two-lost repair-two-cut-off
           - name: repairs without spare nodes
             nodes: repair-no-spare repair-no-spare-last-pod
     name: ${{ matrix.part.name }}

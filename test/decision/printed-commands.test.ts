@@ -198,31 +198,31 @@ describe('the printed command that replaces a member', () => {
   const ADD = '-n|default|exec|a|-c|server|--|etcdctl|member|add|c|--peer-urls=http://c:2380';
   const STATE = '-n|default|set|env|statefulset/db|-c|server|ETCD_INITIAL_CLUSTER_STATE=existing';
   const POD = '-n|default|delete|pod|c|--now|--ignore-not-found|--wait=false';
-  const PARTITION = '-n|default|patch|statefulset/db|-p|{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}';
+  const HOLD =
+    '-n|default|patch|statefulset/db|-p|{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}';
   const BITNAMI = { image: 'bitnami/etcd:3.6.4', command: [] };
   const NEW = { ETCD_INITIAL_CLUSTER_STATE: 'new' };
 
   test.each<[string, Setup, readonly string[]]>([
-    ['changes the template after the last etcdctl', { env: NEW }, [REMOVE, CLAIM, ADD, STATE, POD]],
+    [
+      'starts no rollout, and replaces the outdated pod before its PVC',
+      { env: NEW },
+      [HOLD, STATE, REMOVE, POD, CLAIM, ADD, POD],
+    ],
     [
       'leaves the template alone when it already has the state existing',
       { container: { command: ['etcd', '--initial-cluster-state=existing'] } },
       [REMOVE, CLAIM, ADD, POD],
     ],
     [
-      'sets the partition to 0, so that the new pod gets the new template',
+      'needs no partition if the strategy has none',
       { statefulSet: withStrategy({ type: 'RollingUpdate' }) },
-      [REMOVE, CLAIM, ADD, PARTITION, STATE, POD],
-    ],
-    [
-      'sets no partition under OnDelete',
-      { statefulSet: withStrategy({ type: 'OnDelete' }) },
-      [REMOVE, CLAIM, ADD, STATE, POD],
+      [HOLD, STATE, REMOVE, POD, CLAIM, ADD, POD],
     ],
     [
       'deletes the PVC of the WAL, too',
       { env: { ETCD_WAL_DIR: '/wal/etcd' } },
-      [REMOVE, CLAIM.replace('data-c', 'data-c|wal-c'), ADD, STATE, POD],
+      [HOLD, STATE, REMOVE, POD, CLAIM.replace('data-c', 'data-c|wal-c'), ADD, POD],
     ],
     ["leaves member add to Bitnami's script", { container: BITNAMI }, [REMOVE, CLAIM, POD]],
     [
@@ -233,7 +233,7 @@ describe('the printed command that replaces a member', () => {
     [
       'sets the state when an older Bitnami chart has one',
       { container: BITNAMI, env: NEW },
-      [REMOVE, CLAIM, STATE, POD],
+      [HOLD, STATE, REMOVE, CLAIM, POD],
     ],
   ])('%s', async (_, setup, calls) => {
     expect(await paste(adviseReplacing(setup)[1])).toEqual(calls);
@@ -266,6 +266,15 @@ describe('the printed command that replaces a member', () => {
     ["another member's PVC is being deleted", { state: 'voters=(a*,b,c,d,e) losing=(e)' }],
   ])('is replaced by a link to the docs when %s', (_, setup) => {
     expect(adviseReplacing(setup)).toEqual(LINK);
+  });
+
+  test('says how to set the update strategy back, if it changes that', () => {
+    expect(adviseReplacing({ env: NEW })[0]).toMatch(/OnDelete.*#resume-rolling-updates/);
+    expect(adviseReplacing({ env: { ETCD_INITIAL_CLUSTER_STATE: 'existing' } })[0]).toBe('replace it');
+  });
+
+  test("says why Bitnami's image allows no pause", () => {
+    expect(adviseReplacing({ container: BITNAMI })[0]).toMatch(/don't split the line.* old volume/);
   });
 
   test('deletes a PVC for the WAL that is mounted inside the data directory', () => {

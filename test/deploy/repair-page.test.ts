@@ -28,3 +28,10 @@ test('the blocks are plain commands, and override the protection of a PVC only o
     expect(commands).not.toMatch(/(?<!"persistentVolumeReclaimPolicy":"Retain"[^]*) pvc .*break-glass/);
   }
 });
+
+test('a block that edits the pod template turns rolling updates off first, and only the last step turns them on', () => {
+  const edits = BLOCKS.filter(({ commands }) => /set env|"template"/.test(commands));
+  expect(edits).not.toEqual([]);
+  for (const { commands } of edits) expect(commands).toMatch(/"OnDelete","rollingUpdate":null[^]*(set env|"template")/);
+  expect(BLOCKS.filter(({ commands }) => commands.includes('"RollingUpdate"'))).toMatchObject([{ name: 'resume' }]);
+});

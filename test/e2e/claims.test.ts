@@ -102,7 +102,7 @@ describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
     const { name = '', id = '' } = follower ?? {};
     await db.etcd.put('before', 'kept');
     const refusal = await remove(`data-${name}`);
-    const [, commands = ''] = /Next: to replace the member and its volume:\n(.+)/.exec(refusal) ?? [];
+    const [, commands = ''] = /Next: to replace the member and its volume.*:\n(.+)/.exec(refusal) ?? [];
     expect(commands).toContain(`member remove ${id} && `);
     const shell = await RunbookShell.open(api, db.etcd, inject('program'));
     // For its first five seconds etcd takes a cluster for too unhealthy to lose a member.

@@ -17,16 +17,21 @@ export async function installCommand(): Promise<void> {
 /** The terminal of somebody who follows docs/repair.md after losing nodes, and answers the restore's question with yes. */
 export class RepairTerminal extends Terminal {
   readonly #namespace: string;
+  readonly #afterCommand: (() => Promise<void>) | undefined;
 
-  constructor(namespace: string) {
+  constructor(namespace: string, afterCommand?: () => Promise<void>) {
     super({ input: 'yes\n' });
     this.#namespace = namespace;
+    this.#afterCommand = afterCommand;
   }
 
   /** As the page says, it repeats a command whose review went to a replica on a lost node. */
   override async paste(commands: string): Promise<string> {
     const outputs: string[] = [];
-    for (const command of commands.split('&&\n')) outputs.push(await this.#repeat(command, MAX_TRIES));
+    for (const command of commands.split('&&\n')) {
+      outputs.push(await this.#repeat(command, MAX_TRIES));
+      await this.#afterCommand?.();
+    }
     return outputs.join('\n');
   }
 

@@ -61,7 +61,7 @@ export class Page {
 
   /** Runs the command that etcd-guard prints when it denies the deletion of the pod's PVC. */
   async pasteReplacement(pod: string): Promise<void> {
-    const advice = /^Next: to replace the member and its volume:\n(.+)/m;
+    const advice = /^Next: to replace the member and its volume.*:\n(.+)/m;
     const [, command = ''] = await this.watch('refusal', { PVC: `data-${pod}` }, advice);
     // etcd changes its member list only once all members have been connected for five seconds.
     await pause(5_000);

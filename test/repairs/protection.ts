@@ -16,9 +16,14 @@ async function tryDeletion({ cluster }: RepairedEtcd, path: string): Promise<str
   }
 }
 
-/** Waits until the rollout has ended, the leader is protected, and either follower could be deleted. */
+/** Waits until the rollout has ended, and etcd is guarded. */
 export async function settle(etcd: RepairedEtcd): Promise<void> {
   await etcd.kubectl('rollout', 'status', `statefulset/${etcd.name}`, '--timeout=10m');
+  await awaitGuarded(etcd);
+}
+
+/** Waits until the leader is protected, and either follower could be deleted. */
+export async function awaitGuarded(etcd: RepairedEtcd): Promise<void> {
   const isGuarded = async (): Promise<boolean> => {
     const answers: string[] = [];
     for (const pod of etcd.members) answers.push(await tryDeletion(etcd, `${etcd.path}/pods/${pod}`));

@@ -187,14 +187,14 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     `Replace any member that can't rejoin (${SEE_REPLACEMENT_STEPS}).`,
   ],
   TooFewVoters: [
-    'no pod can be deleted',
+    'deleting a pod stops etcd, and is allowed only with quorum: Warn',
     'All voters are healthy, but there are only one or two: etcd stops as soon as one is lost. Perhaps the cluster has shrunk.',
-    'Add members until there are three, one at a time: `etcdctl member add NAME --peer-urls=URL`, then start it. A chart may have a value for that, but a scale alone adds no member. The message names pods that run no member.',
+    'Add members until there are three, one at a time: `etcdctl member add NAME --learner --peer-urls=URL`, then start it, and run `etcdctl member promote ID`. A chart may have a value for that, but a scale alone adds no member. The message names pods that run no member.',
   ],
   VotersLost: [
     'a quorum of the expected voters has to remain',
     'All voters are healthy, but members were removed, so etcd has fewer voters than expected. The expected number is spec.members.voters if that is set. Otherwise it is the earlier number of voters, capped at the replicas of the StatefulSet. A healthy voter can be deleted only if a quorum of that number remains.',
-    'Add the missing members, one at a time: `etcdctl member add NAME --peer-urls=URL`, then start it.',
+    'Add the missing members, one at a time: `etcdctl member add NAME --learner --peer-urls=URL`, then start it, and run `etcdctl member promote ID`.',
     'If you want fewer members, lower the replicas of the StatefulSet, or spec.members.voters if that is set.',
   ],
   LearnerNotInSync: [

@@ -7,6 +7,8 @@ export const REPAIR_ANCHORS = [
   'a-survivor-has-the-data',
   'only-a-snapshot-has-the-data',
   'replace-a-member-and-its-volume',
+  'setups-that-need-other-steps',
+  'resume-rolling-updates',
   'a-member-has-founded-its-own-cluster',
   'an-alarm-is-raised',
   'the-certificate-authority-or-the-password-changes',

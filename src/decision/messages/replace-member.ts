@@ -20,13 +20,18 @@ interface ReplaceContext {
 /** The arguments of kubectl, without the namespace. */
 type KubectlArgs = readonly string[];
 
+type ReplacementPlan = NonNullable<ReturnType<typeof planReplacement>>;
+
+/** Keeps an edit of the template from restarting healthy members. In audit mode, no denial would stop that rollout. */
+export const ON_DELETE_PATCH = '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}';
+
 /**
  * Returns `text` with the command that replaces the member and its volume. If the command might not work for this etcd,
  * returns `text` with a pointer to the steps instead.
  */
 export function buildReplaceAdvice(text: string, member: MemberView | undefined, context: ReplaceContext): Advice {
-  const command = member && formatReplacement(member, context);
-  if (command) return [text, command];
+  const plan = member && planReplacement(member, context);
+  if (plan) return [`${text}${formatCaveats(plan)}`, formatReplacement(plan, context)];
   return [`${text}: ${pointToReplacement(member?.pods ?? [], context.situation)}`];
 }
 
@@ -38,46 +43,52 @@ export function pointToReplacement(names: readonly string[], { pods }: Pick<Evid
     : `leave that to the operator of ${owner.kind} ${owner.name}, whose manual says how`;
 }
 
-function formatReplacement(member: MemberView, context: ReplaceContext): string | null {
-  const { situation, view } = context;
-  const [guard] = situation.guards;
-  const plan = planReplacement(member, context);
-  if (guard === undefined || plan === null) return null;
-  const { pod, claims, healthyPod, needsMemberAdd, templateChanges } = plan;
+function formatCaveats({ needsMemberAdd, needsStateVariable }: ReplacementPlan): string {
+  const strategy = `this sets updateStrategy to OnDelete; to set it back, see ${formatRepairLink('resume-rolling-updates')}`;
+  const haste = "don't split the line, or the image adds the member again on the old volume";
+  const caveats = [...(needsMemberAdd ? [] : [haste]), ...(needsStateVariable ? [strategy] : [])];
+  return caveats.length === 0 ? '' : ` (${caveats.join('; ')})`;
+}
+
+function formatReplacement(plan: ReplacementPlan, { situation, view }: ReplaceContext): string {
+  const { guard, member, pod, claims, healthyPod, needsMemberAdd, templateChanges } = plan;
   const etcdctl = (args: string): string => formatEtcdctl(situation, healthyPod, args);
   const kubectl = (args: KubectlArgs): string =>
     ['kubectl', '-n', guard.namespace, ...args].map(quoteForShell).join(' ');
   const handOff = formatGuardCommand(`handoff ${pod} -n ${guard.namespace} --yes`, guard);
   const add = `member add ${member.name} --peer-urls=${quoteForShell(member.peerUrls.join(','))}`;
-  // The template is edited after the last etcdctl call, so that its rollout can't restart a member that etcdctl needs.
-  // The pod is deleted last, so that its replacement has the new template and is already in the member list.
+  // No grace period: a restarted container's start script could add the member again, on the old volume.
+  // No wait: kubectl might mistake the new pod for the old one, and wait forever.
+  const deletePod = kubectl(['delete', 'pod', pod, '--now', '--ignore-not-found', '--wait=false']);
   return [
+    ...templateChanges.map(kubectl),
     ...(isLeader(view, member.id) ? [handOff] : []),
     etcdctl(`member remove ${member.id}`),
+    // The pod may be Pending by now. It would not hold its PVC, and would start on the new one with the old template.
+    // An image that adds the member by itself must not get a new pod on the old volume.
+    ...(needsMemberAdd && templateChanges.length > 0 ? [deletePod] : []),
     kubectl(['delete', 'pvc', ...claims, '--wait=false']),
     ...(needsMemberAdd ? [etcdctl(add)] : []),
-    ...templateChanges.map(kubectl),
-    // No grace period: a restarted container's start script could add the member again, on the old volume.
-    // No wait: kubectl might mistake the new pod for the old one, and wait forever.
-    kubectl(['delete', 'pod', pod, '--now', '--ignore-not-found', '--wait=false']),
+    deletePod,
   ].join(' && ');
 }
 
 /** Returns the values that the replacement command is built from, or null if any of them is unknown. */
 function planReplacement(member: MemberView, { situation, view, templateUpdate }: ReplaceContext) {
+  const [guard] = situation.guards;
   const pod = situation.pods.find(({ name }) => name === member.pods[0]);
   const healthyPod = view && findPodForEtcdctl(member, view);
-  if (!pod?.setup?.rejoin || !healthyPod) return null;
+  if (!guard || !pod?.setup?.rejoin || !healthyPod) return null;
   if (!isAddable(member) || !areClaimsRecreated(pod, situation.pods)) return null;
   const { claims, rejoin } = pod.setup;
   const templateChanges = rejoin.needsStateVariable ? planInitialClusterStateChange(pod.setup, templateUpdate) : [];
-  return templateChanges && { ...rejoin, pod: pod.name, claims, healthyPod, templateChanges };
+  return templateChanges && { ...rejoin, guard, member, pod: pod.name, claims, healthyPod, templateChanges };
 }
 
 /**
  * Returns the pod of another voter. Returns undefined if any other voter is unhealthy, because etcd adds no member
- * while a voter is down. Also returns undefined if another voter's data is at risk, because a rollout would erase the
- * members whose claims are being deleted.
+ * while a voter is down. Also returns undefined if another voter's data is at risk, because that repair begins with a
+ * snapshot.
  */
 function findPodForEtcdctl(member: MemberView, view: ClusterView): string | undefined {
   const others = view.members.filter(({ id, learner }) => !learner && id !== member.id);
@@ -109,9 +120,8 @@ function planInitialClusterStateChange(
 ): readonly KubectlArgs[] | null {
   if (templateUpdate === undefined) return null;
   const target = `statefulset/${statefulSet}`;
-  const partition = '{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}';
   return [
-    ...(templateUpdate === 'NeedsPartition' ? [['patch', target, '-p', partition]] : []),
+    ['patch', target, '-p', ON_DELETE_PATCH],
     ['set', 'env', target, '-c', container, 'ETCD_INITIAL_CLUSTER_STATE=existing'],
   ];
 }

@@ -214,10 +214,10 @@ test('docs/auto-protect.md says what explain says about unprotected etcds', asyn
 });
 
 test('docs/repair.md replaces a member by the same commands, in the same order', async () => {
-  const commands = /handoff|member remove|set env|delete pvc|member add/g;
-  const [block = ''] = /#handoff\).+?```sh add\n[^`]+/s.exec(await read('repair.md')) ?? [];
+  const commands = /handoff|member remove|patch statefulset|set env|delete pvc|delete pod|member add/g;
+  const [block = ''] = /```sh node.+?```sh add\n[^`]+/s.exec(await read('repair.md')) ?? [];
   const found = block.match(commands);
-  expect(found).toHaveLength(5);
+  expect(found).toHaveLength(9);
   expect(found).toEqual(REPLACEMENT_STEPS.join('\n').match(commands));
 });
 

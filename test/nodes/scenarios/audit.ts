@@ -1,34 +1,16 @@
-import type { CoreV1EventList, V1Pod } from '@kubernetes/client-node';
+import type { CoreV1EventList } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
-import type { Mode } from '../../../src/webhook/admission/mode.ts';
 import { MEMBERS } from '../../driver/etcd.ts';
 import { getName, getNode } from '../../driver/pods.ts';
 import { kubectl, run } from '../../driver/programs.ts';
-import { defer, runInNestedScope } from '../../driver/scope.ts';
 import { waitUntil } from '../../driver/wait.ts';
-import { readBlocks } from '../../harness/docs/installation-pages.ts';
 import { awaitOldVolumesGone, drain } from '../drain.ts';
+import { inAuditMode } from '../mode.ts';
 import { awaitHealthyVoters, awaitProtection, requestDeletion } from '../protection.ts';
 import type { Scenario, Stage } from '../scenario.ts';
 
-const HEADINGS = { enforce: 'Switch to enforcing', audit: 'Switch back to audit mode' };
-
 interface EtcdGuardList {
   readonly items: readonly { readonly metadata: { readonly uid: string }; readonly spec: unknown }[];
-}
-
-const getMode = (pod: V1Pod): Mode => (pod.spec?.containers[0]?.args?.includes('--mode=audit') ? 'audit' : 'enforce');
-
-/** Runs the command of docs/audit-mode.md, and waits until no replica of the other mode is left. */
-async function switchTo({ guard, etcd }: Stage, mode: Mode): Promise<void> {
-  const [command = ''] = readBlocks('docs/audit-mode.md', HEADINGS[mode]);
-  await run('bash', ['-ec', command.replace('CHART', 'deploy/chart')]);
-  await waitUntil('the old replicas are gone', () => [...guard.pods.values()].every((pod) => getMode(pod) === mode));
-  await guard.awaitReplicas();
-  await waitUntil(`the EtcdGuard shows the mode ${mode}`, async () => {
-    const shown = await kubectl('get', 'etcdguards', '-n', etcd.namespace, '-o', 'jsonpath={.items[*].status.mode}');
-    return shown.toLowerCase() === mode;
-  });
 }
 
 /** Returns what a switch must keep: the chart's other values, and the EtcdGuard. */
@@ -96,10 +78,7 @@ export const AUDIT: Scenario = {
   async run(stage) {
     const { nodes } = stage;
     const kept = await readKept(stage);
-    await runInNestedScope('auditing', async () => {
-      // The other scenarios need an installation that enforces, and its new replicas need nodes.
-      defer(() => nodes.scheduleOnlyOn(nodes.active).then(() => switchTo(stage, 'enforce')));
-      await switchTo(stage, 'audit');
+    await inAuditMode(stage, async () => {
       assert.deepEqual(await readKept(stage), kept);
       await disruptInAuditMode(stage);
     });

@@ -1,39 +1,14 @@
 import assert from 'node:assert/strict';
-import { MEMBERS } from '../../driver/etcd.ts';
-import { isTerminating } from '../../driver/pods.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { awaitOldVolumesGone, drain } from '../drain.ts';
+import { keepingQuorum, QuorumLost } from '../quorum.ts';
 import type { Scenario, Stage } from '../scenario.ts';
 
-class QuorumLost extends Error {}
-
-/** Runs the drains, and rejects as soon as they have taken two members at once. Ends any that are left. */
-async function keepingQuorum(stage: Stage, drains: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
-  const { etcd } = stage;
-  await awaitOldVolumesGone(stage);
-  const ended = new AbortController();
-  const { promise: lost, reject } = Promise.withResolvers<never>();
-  // Not by readiness, which lags: a member may rightly count as healthy before its pod is Ready.
-  const isAway = (member: string): boolean => {
-    const pod = etcd.pods.get(member);
-    return isTerminating(pod) || pod?.status?.podIP === undefined;
-  };
-  const timer = setInterval(() => {
-    const away = MEMBERS.filter(isAway);
-    if (away.length > 1) reject(new QuorumLost(`${away.join(' and ')} were away at the same time`));
-  }, 50);
-  try {
-    await Promise.race([drains(ended.signal), lost]);
-  } finally {
-    clearInterval(timer);
-    ended.abort();
-  }
-}
-
 /** Each drain begins as soon as the node before it is uncordoned, while that node's member is still away. */
-function drainOneByOne(stage: Stage): Promise<void> {
+async function drainOneByOne(stage: Stage): Promise<void> {
   const { nodes, writer } = stage;
-  return keepingQuorum(stage, async (signal) => {
+  await awaitOldVolumesGone(stage);
+  await keepingQuorum(stage, async (signal) => {
     for (const node of nodes.active) {
       await drain(node, signal);
       await writer.awaitWrite();
@@ -58,6 +33,7 @@ async function drainAtOnce(stage: Stage): Promise<void> {
   };
   // Otherwise a drain that starts late leaves its node open to the pods of the others.
   await nodes.scheduleOnlyOn([]);
+  await awaitOldVolumesGone(stage);
   await keepingQuorum(stage, (signal) =>
     Promise.all(nodes.active.flatMap((node) => [drain(node, signal), reopen(node, signal)])),
   );

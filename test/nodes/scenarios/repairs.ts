@@ -4,9 +4,12 @@ import { MEMBERS } from '../../driver/etcd.ts';
 import { findMemberRow } from '../../driver/member-table.ts';
 import { getNode } from '../../driver/pods.ts';
 import { kubectl } from '../../driver/programs.ts';
+import { defer } from '../../driver/scope.ts';
 import { findPrintedBlocks } from '../../driver/terminal.ts';
-import { waitUntil } from '../../driver/wait.ts';
-import { awaitProtection } from '../protection.ts';
+import { pause, waitUntil } from '../../driver/wait.ts';
+import { inAuditMode } from '../mode.ts';
+import { awaitHealthyVoters, awaitProtection } from '../protection.ts';
+import { keepingQuorum } from '../quorum.ts';
 import { RepairTerminal } from '../repair-terminal.ts';
 import type { Scenario, Stage } from '../scenario.ts';
 
@@ -85,6 +88,48 @@ async function listRetainedVolumes({ cluster, etcd }: Stage): Promise<string[]> 
   return retained.map(({ spec }) => spec?.claimRef?.name ?? '').sort();
 }
 
+/** Long enough for a pod to start, or for a rollout to delete one. */
+const SLOW_USER_MS = 8_000;
+
+/** Follows "Replace a member" with a pause after each command. No other member may restart before the last step. */
+async function replaceSlowly(stage: Stage, member: string): Promise<void> {
+  const { etcd, writer } = stage;
+  const others = MEMBERS.filter((name) => name !== member);
+  const listContainers = (): unknown[] =>
+    others.map((name) => etcd.pods.get(name)?.status?.containerStatuses?.[0]?.containerID);
+  const containers = listContainers();
+  const terminal = new RepairTerminal(etcd.namespace, async () => {
+    await pause(SLOW_USER_MS);
+    await writer.awaitWrite();
+  });
+  const words = { POD: member, PVC: `data-${member}`, VIA: 'etcd-2' };
+  await keepingQuorum(stage, async () => {
+    await terminal.follow('node', words);
+    await terminal.follow('prepare');
+    const { id, status, peerUrl } = findMemberRow(await terminal.follow('list', words), member);
+    assert.equal(status, 'started');
+    await terminal.follow('remove', { ...words, ID: id });
+    await terminal.follow('add', { ...words, URL: peerUrl });
+    await awaitHealthyVoters(stage, MEMBERS.length);
+    assert.deepEqual(listContainers(), containers, 'a healthy member has restarted');
+    await terminal.follow('resume');
+  });
+}
+
+/** A rollout reaches etcd-0 last. Its Node is deleted, so a Pending pod with the old template exists from the start. */
+function replaceInAuditMode(stage: Stage): Promise<void> {
+  const { nodes, etcd } = stage;
+  return inAuditMode(stage, async () => {
+    const node = getNode(etcd.pods.get('etcd-0'));
+    defer(() => nodes.reset());
+    await nodes.kill(node);
+    await kubectl('delete', 'node', node);
+    await Promise.all(nodes.spare.map((spare) => nodes.uncordon(spare)));
+    await waitUntil('etcd-0 is Pending', () => etcd.pods.get('etcd-0')?.status?.phase === 'Pending');
+    await replaceSlowly(stage, 'etcd-0');
+  });
+}
+
 async function replaceLostMember(stage: Stage): Promise<void> {
   const { nodes, guard, etcd } = stage;
   const terminal = new RepairTerminal(etcd.namespace);
@@ -93,14 +138,7 @@ async function replaceLostMember(stage: Stage): Promise<void> {
   const listing = await terminal.follow('show');
   assert.match(listing, /#replace-a-member-and-its-volume/);
   assert.deepEqual(findPrintedBlocks(listing), [], 'the listing prints commands although etcd has a quorum');
-
-  const words = { POD: 'etcd-1', PVC: 'data-etcd-1', VIA: 'etcd-0' };
-  await terminal.follow('node', words);
-  const { id, status, peerUrl } = findMemberRow(await terminal.follow('list', words), 'etcd-1');
-  assert.equal(status, 'started');
-  await terminal.follow('remove', { ...words, ID: id });
-  await terminal.follow('add', { ...words, URL: peerUrl });
-  await kubectl('rollout', 'status', 'statefulset/etcd', '-n', etcd.namespace);
+  await replaceSlowly(stage, 'etcd-1');
 
   // The taint comes last, to show that local volumes don't need it.
   await terminal.follow('taint', { NODE: node });
@@ -171,11 +209,13 @@ async function restoreToOneMember(stage: Stage, survivor: string): Promise<void>
   }
   await terminal.follow('grow', { CONTAINER: 'etcd' });
   await terminal.follow('regrow');
-  await kubectl('rollout', 'status', 'statefulset/etcd', '-n', etcd.namespace);
+  await awaitHealthyVoters(stage, MEMBERS.length);
+  await terminal.follow('resume');
 }
 
 export const REPAIRS: readonly Scenario[] = [
   { name: 'repair-one-lost', spareNodes: 1, run: keepingNodes(replaceLostMember) },
+  { name: 'repair-in-audit-mode', spareNodes: 1, run: replaceInAuditMode },
   { name: 'repair-two-lost', spareNodes: 2, run: keepingNodes((stage) => restoreOnSpareNodes(stage, 'kill')) },
   { name: 'repair-two-cut-off', spareNodes: 2, run: keepingNodes((stage) => restoreOnSpareNodes(stage, 'cut')) },
   { name: 'repair-no-spare', run: keepingNodes((stage) => restoreToOneMember(stage, 'etcd-0')) },

@@ -1,24 +1,37 @@
 // Repairs of docs/repair.md that need no restore.
 import { findMemberRow } from '../../driver/member-table.ts';
 import { kubectl } from '../../driver/programs.ts';
+import { fillIn, readBlock } from '../../driver/terminal.ts';
+import { pause, waitUntil } from '../../driver/wait.ts';
 import { enableAuthentication } from '../access.ts';
 import { raiseCorruptAlarm } from '../damage.ts';
 import type { RepairedEtcd } from '../etcd.ts';
 import { install, installWithTls, makeCertificates } from '../install.ts';
 import { checkKeys, putMegabyte } from '../keys.ts';
-import { settle } from '../protection.ts';
+import { awaitGuarded, settle } from '../protection.ts';
 import { retry } from '../retry.ts';
 import type { Scenario, Site } from '../scenario.ts';
 
 const VIA = 'etcd-0';
 
-async function replaceLeader({ etcd, page }: Site): Promise<void> {
+async function resumeUpdates({ etcd, page }: Site): Promise<void> {
+  await awaitGuarded(etcd);
+  await page.follow('resume');
+  await checkKeys(etcd, ['first']);
+}
+
+async function transferLeadership(etcd: RepairedEtcd, pod: string): Promise<void> {
+  const handoff = ['etcd-guard', 'handoff', '--to', pod, '-n', etcd.namespace, '--yes'];
+  await retry(`${pod} leads`, () => kubectl('exec', '-n', 'etcd-guard', 'deploy/etcd-guard', '--', ...handoff));
+}
+
+async function replaceLeader(site: Site): Promise<void> {
+  const { etcd, page } = site;
   // With the strategy as Helm charts write it, and the pod that a rollout reaches last.
   await etcd.setStrategy({ rollingUpdate: null });
-  const handoff = ['etcd-guard', 'handoff', '--to', 'etcd-0', '-n', etcd.namespace, '--yes'];
-  await retry('etcd-0 leads', () => kubectl('exec', '-n', 'etcd-guard', 'deploy/etcd-guard', '--', ...handoff));
+  await transferLeadership(etcd, 'etcd-0');
   await page.pasteReplacement('etcd-0');
-  await checkKeys(etcd, ['first']);
+  await resumeUpdates(site);
 }
 
 async function removeMemberWithoutPod({ etcd, page }: Site): Promise<void> {
@@ -36,6 +49,16 @@ async function clearCorruptAlarm({ etcd, page }: Site): Promise<void> {
   await page.repeat('remove', { VIA, ID: id });
   await page.repeat('disarm', { VIA });
   await page.repeat('add', { VIA, POD: 'etcd-2', PVC: 'data-etcd-2', URL: etcd.getPeerUrl('etcd-2') });
+  await checkKeys(etcd, ['first']);
+}
+
+/** The test adds the member, as the start script of Bitnami's image would. */
+async function replaceInOneLine({ etcd, page }: Site): Promise<void> {
+  // etcd changes its member list only once all members have been connected for five seconds.
+  await pause(5_000);
+  await page.follow('bitnami', { VIA, ID: await etcd.readMemberId('etcd-2'), POD: 'etcd-2', PVC: 'data-etcd-2' });
+  const add = ['member', 'add', 'etcd-2', `--peer-urls=${etcd.getPeerUrl('etcd-2')}`];
+  await retry('etcd-2 is added', () => etcd.etcdctl(VIA, add));
   await checkKeys(etcd, ['first']);
 }
 
@@ -63,6 +86,7 @@ export const members: Scenario = {
     await replaceLeader(site);
     await removeMemberWithoutPod(site);
     await clearCorruptAlarm(site);
+    await replaceInOneLine(site);
     await clearNoSpaceAlarm(site);
   },
 };
@@ -76,7 +100,8 @@ export const credentials: Scenario = {
   name: 'credentials',
   summary: 'a new CA and a new password',
   keeps: ['first'],
-  async run({ etcd, page }) {
+  async run(site) {
+    const { etcd, page } = site;
     await installWithTls(etcd, { env: { ETCD_BCRYPT_COST: '4' } });
     await makeCertificates(etcd, 'other-authority');
     await page.follow('authority', { PODS: etcd.members.join(' ') });
@@ -88,5 +113,47 @@ export const credentials: Scenario = {
     etcd.etcdctlFlags.push('--user=root:second');
     await settle(etcd);
     await page.pasteReplacement('etcd-2');
+    await resumeUpdates(site);
+  },
+};
+
+/** Follows the steps of deploy/etcd/README.md. */
+async function addFourthMember(site: Site): Promise<void> {
+  const { etcd, terminal } = site;
+  const paste = (block: string, words = {}): Promise<string> => {
+    const { commands } = readBlock('deploy/etcd/README.md', block);
+    const inNamespace = commands.replaceAll(/(?<=-n )etcd|etcd(?=\.svc)/g, etcd.namespace);
+    return retry(`the block ${block} succeeds`, () => terminal.paste(fillIn(inNamespace, words)));
+  };
+  const printed = await paste('learner');
+  const settings = printed.replaceAll('"', '').match(/^ETCD_INITIAL_CLUSTER(_STATE)?=.*/gm) ?? [];
+  await etcd.kubectl('set', 'env', 'statefulset/etcd', ...settings);
+  await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=4');
+  await paste('promote', { ID: /Member +(\w+) added/.exec(printed)?.[1] });
+  await waitUntil('four voters are healthy', async () => (await etcd.readGuard())?.status?.healthyVoters === 4);
+  await site.page.follow('resume');
+}
+
+export const missing: Scenario = {
+  name: 'missing',
+  summary: 'OrderedReady creates only the first pod after a stop; then a fourth member is added',
+  keeps: ['first'],
+  async run(site) {
+    const { etcd, page } = site;
+    await install(etcd, { set: { persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' } } });
+    const words = { FILE: 'statefulset.yaml' };
+    await page.follow('parallel', words, { edit: (commands) => commands.replace('Parallel', 'OrderedReady') });
+    await page.follow('recreate', words);
+    await etcd.patchGuard({ suspend: true });
+    await etcd.kubectl('delete', 'pod', ...etcd.members, '--wait=false');
+    await etcd.patchGuard({ suspend: false });
+    await waitUntil('only etcd-0 runs', () => etcd.pods.size === 1 && etcd.isRunning('etcd-0'));
+
+    await page.follow('parallel', words);
+    await page.follow('recreate', words);
+    await checkKeys(etcd, ['first']);
+    await addFourthMember(site);
+    // The final check expects the leader among the first three members.
+    await transferLeadership(etcd, 'etcd-0');
   },
 };

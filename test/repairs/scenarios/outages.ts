@@ -138,7 +138,7 @@ export const volumes: Scenario = {
   keeps: ['first'],
   async run({ etcd, restore, page }) {
     await install(etcd, { sidecar: true });
-    await etcd.setStrategy({ type: 'OnDelete', rollingUpdate: null });
+    await page.follow('hold');
     const alone = `ETCD_INITIAL_CLUSTER=etcd-2=${etcd.getPeerUrl('etcd-2')}`;
     await etcd.kubectl('set', 'env', 'statefulset/etcd', '-c', 'etcd', alone);
     await loseVolume(etcd);
@@ -161,6 +161,6 @@ export const volumes: Scenario = {
 
     await restore.expect(UNCHANGED, /the answer was not yes/, ['--from', 'etcd-0', '--force'], { answer: 'no' });
     await page.follow('stray', { VIA: 'etcd-0' }, { input: 'yes\n' });
-    await etcd.setStrategy(null);
+    await page.follow('resume');
   },
 };

@@ -1,0 +1,34 @@
+import type { V1Pod } from '@kubernetes/client-node';
+import type { Mode } from '../../src/webhook/admission/mode.ts';
+import { kubectl, run } from '../driver/programs.ts';
+import { defer, runInNestedScope } from '../driver/scope.ts';
+import { waitUntil } from '../driver/wait.ts';
+import { readBlocks } from '../harness/docs/installation-pages.ts';
+import type { Stage } from './scenario.ts';
+
+const HEADINGS = { enforce: 'Switch to enforcing', audit: 'Switch back to audit mode' };
+
+const getMode = (pod: V1Pod): Mode => (pod.spec?.containers[0]?.args?.includes('--mode=audit') ? 'audit' : 'enforce');
+
+/** Runs the command of docs/audit-mode.md, and waits until no replica of the other mode is left. */
+async function switchTo({ guard, etcd }: Stage, mode: Mode): Promise<void> {
+  const [command = ''] = readBlocks('docs/audit-mode.md', HEADINGS[mode]);
+  await run('bash', ['-ec', command.replace('CHART', 'deploy/chart')]);
+  await waitUntil('the old replicas are gone', () => [...guard.pods.values()].every((pod) => getMode(pod) === mode));
+  await guard.awaitReplicas();
+  await waitUntil(`the EtcdGuard shows the mode ${mode}`, async () => {
+    const shown = await kubectl('get', 'etcdguards', '-n', etcd.namespace, '-o', 'jsonpath={.items[*].status.mode}');
+    return shown.toLowerCase() === mode;
+  });
+}
+
+/** Switches to audit mode for the work, and back to enforcing afterwards, also after a failure. */
+export async function inAuditMode(stage: Stage, work: () => Promise<void>): Promise<void> {
+  const { nodes } = stage;
+  await runInNestedScope(async () => {
+    // The new replicas need nodes.
+    defer(() => nodes.scheduleOnlyOn(nodes.active).then(() => switchTo(stage, 'enforce')));
+    await switchTo(stage, 'audit');
+    await work();
+  });
+}
