@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { getField, toRecord } from '../../src/text/json.ts';
 import { DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
 import { runCommand } from '../harness/guard/command-line.ts';
+import { PROMISE } from '../harness/guard/promises.ts';
 import { LAST_OF_0_4 } from '../harness/programs/earlier-program.ts';
 import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
@@ -25,6 +26,8 @@ interface Row {
   readonly reason?: string;
   /** The label `kind` of the counter, or `policy` if the API server denies the request without asking etcd-guard. */
   readonly kind?: 'Pod' | 'PersistentVolumeClaim' | 'StatefulSet' | 'ExclusiveLock' | 'policy';
+  /** Set if the StatefulSet owns its PVCs, so that the garbage collector tries to delete them after the request. */
+  readonly ownsClaims?: true;
 }
 
 const deletePod = (pod: string): string => `delete pod ${pod} --wait=false`;
@@ -33,6 +36,9 @@ const evict = (pod: string): string => `create --raw /api/v1/namespaces/NS/pods/
 const disconnect = (pod: string): string =>
   `patch pod ${pod} --subresource=status --type=merge -p {"status":{"podIP":"127.0.0.250","podIPs":[{"ip":"127.0.0.250"}]}}`;
 const DENY_SHUTDOWN = 'patch etcdguard etcd --type=merge -p {"spec":{"policy":{"shutdown":"Deny"}}}';
+const deleteClaims = (when: 'whenDeleted' | 'whenScaled'): string =>
+  `patch statefulset etcd -p {"spec":{"persistentVolumeClaimRetentionPolicy":{"${when}":"Delete"}}}`;
+const CLAIMS = ['data-etcd-0', 'data-etcd-1', 'data-etcd-2'];
 
 const LEADER_EVICTION: Row = { title: 'evict the leader', request: evict('etcd-0') };
 const ROWS: readonly Row[] = [
@@ -108,6 +114,34 @@ const ROWS: readonly Row[] = [
     kind: 'PersistentVolumeClaim',
   },
   {
+    title: 'delete a PVC while the EtcdGuard is suspended',
+    before: ['patch etcdguard etcd --type=merge -p {"spec":{"suspend":true}}'],
+    request: 'delete pvc data-etcd-1 --wait=false',
+    reason: 'DeletionProtected',
+    kind: 'PersistentVolumeClaim',
+  },
+  {
+    title: 'delete a PVC after scaling to zero',
+    before: ['scale statefulset etcd --replicas=0'],
+    request: 'delete pvc data-etcd-1 --wait=false',
+    reason: 'DeletionProtected',
+    kind: 'PersistentVolumeClaim',
+  },
+  {
+    title: 'scale to zero with whenScaled: Delete',
+    before: [deleteClaims('whenScaled')],
+    request: 'scale statefulset etcd --replicas=0',
+    reason: 'DeletionProtected',
+    kind: 'StatefulSet',
+  },
+  {
+    title: 'delete the StatefulSet with whenDeleted: Delete',
+    before: [deleteClaims('whenDeleted')],
+    request: 'delete statefulset etcd --wait=false',
+    kind: 'StatefulSet',
+    ownsClaims: true,
+  },
+  {
     title: 'delete the namespace',
     request: 'delete namespace NS --wait=false',
     reason: 'DeletionProtected',
@@ -130,6 +164,18 @@ const ROWS: readonly Row[] = [
   LEADER_EVICTION,
 ];
 
+/** What a message can say about the outcome of a request, and how to find out whether that is true. */
+const STATEMENTS: readonly (readonly [RegExp, (namespace: string, name: string) => Promise<boolean>])[] = [
+  [/(etcd-\d) (?:stays|has to wait|(?:leads .* and )?can't be (?:deleted|evicted))/, (namespace, pod) => isKept(namespace, 'pod', pod)],
+  [/(data-etcd-\d) holds .*(?:data stays|protection keeps it)/s, (namespace, claim) => isKept(namespace, 'pvc', claim)],
+  [/protection keeps its PVCs/, async (namespace) => (await countKeptClaims(namespace)) === CLAIMS.length],
+  [/data is deleted with its PVCs/, async (namespace) => (await countKeptClaims(namespace)) === 0],
+  [/namespace has .* deletion protection/, (namespace) => isKept(namespace, 'namespace', namespace)],
+  [/EtcdGuard keeps the PVCs/, (namespace) => isKept(namespace, 'etcdguard', 'etcd')],
+  [/Leadership .* moved from/, async () => (await upgraded.etcd.waitForLeader()).name !== 'etcd-0'],
+  [/transfers no leadership/, async () => (await upgraded.etcd.waitForLeader()).name === 'etcd-0'],
+];
+
 const VALUES = [DELETION_PROTECTION, 'restarts.enabled=true', 'exclusiveLocks.enabled=true'];
 const AUDIT_POLICY = {
   apiVersion: 'audit.k8s.io/v1',
@@ -137,6 +183,7 @@ const AUDIT_POLICY = {
   omitStages: ['RequestReceived'],
   rules: [
     { level: 'Metadata', users: ['kubernetes-admin'], verbs: ['create', 'patch', 'update', 'delete'] },
+    { level: 'Metadata', resources: [{ resources: ['persistentvolumeclaims'] }], verbs: ['delete'] },
     { level: 'None' },
   ],
 };
@@ -182,12 +229,22 @@ function kubectl(namespace: string, command: string, ...flags: readonly string[]
 }
 
 /** Creates a namespace in the row's starting state. */
-async function prepare(namespace: string, { before = [], kind }: Pick<Row, 'before' | 'kind'> = {}): Promise<void> {
+async function prepare(namespace: string, { before = [], kind, ownsClaims }: Partial<Row> = {}): Promise<void> {
   await upgraded.runEtcd(namespace, kind === 'ExclusiveLock' ? { 'etcd-guard.io/lock': 'enabled' } : {});
   await api.admin.create(`/api/v1/namespaces/${namespace}/serviceaccounts`, { metadata: { name: 'default' } });
   await until('etcd is protected', () => isProtected(namespace));
   for (const command of before) expect(await kubectl(namespace, command)).toMatchObject({ exitCode: 0 });
   if (kind === 'ExclusiveLock') await lock(namespace);
+  if (ownsClaims) await setClaimOwners(namespace);
+}
+
+/** Does what the StatefulSet controller does for `whenDeleted: Delete`. That controller would replace the test's pods. */
+async function setClaimOwners(namespace: string): Promise<void> {
+  const { metadata } = await api.admin.get(`/apis/apps/v1/namespaces/${namespace}/statefulsets/etcd`);
+  const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: metadata.uid }];
+  for (const claim of CLAIMS) {
+    await api.admin.patch(`/api/v1/namespaces/${namespace}/persistentvolumeclaims/${claim}`, { metadata: { ownerReferences } });
+  }
 }
 
 /** True once the quorum is enforced, all PVCs are recorded, and the API server applies the webhooks and the policy. */
@@ -214,8 +271,7 @@ async function lock(namespace: string): Promise<void> {
 /** Sends the row's request. Returns kubectl's result, and the annotations in the audit log without the webhooks' names. */
 async function send(namespace: string, { request }: Row) {
   const result = await kubectl(namespace, request, ...AS_REQUESTER);
-  const lines = (await readFile(join(directory.path, 'audit.log'), 'utf8')).trim().split('\n');
-  const entries = lines
+  const entries = (await readAuditLog())
     .filter((line) => line.includes('"requester"'))
     .map((line) => auditEntrySchema.parse(JSON.parse(line)))
     .filter(({ objectRef }) => objectRef?.namespace === namespace);
@@ -224,6 +280,38 @@ async function send(namespace: string, { request }: Row) {
     ([key, value]) => [key.replace(/^.*etcd-guard\.io\//, ''), value] as const,
   );
   return { ...result, annotations };
+}
+
+async function readAuditLog(): Promise<readonly string[]> {
+  return (await readFile(join(directory.path, 'audit.log'), 'utf8')).trim().split('\n');
+}
+
+/** True if the object exists, and is not being deleted. */
+async function isKept(namespace: string, kind: string, name: string): Promise<boolean> {
+  const { exitCode, stdout } = await kubectl(namespace, `get ${kind} ${name} -o=jsonpath={.metadata.deletionTimestamp}`);
+  return exitCode === 0 && stdout === '';
+}
+
+/** Counts the PVCs that remain once the garbage collector has tried to delete each of them. */
+async function countKeptClaims(namespace: string): Promise<number> {
+  await until('the garbage collector has tried each PVC', async () => {
+    const deletions = (await readAuditLog()).filter((line) => line.includes('"verb":"delete"')).join();
+    return CLAIMS.every((claim) => deletions.includes(`/${namespace}/persistentvolumeclaims/${claim}`));
+  }, { timeoutMs: POLL.timeout });
+  const kept = await Promise.all(CLAIMS.map((claim) => isKept(namespace, 'pvc', claim)));
+  return kept.filter(Boolean).length;
+}
+
+/** Compares what the messages say with what has become of the objects. */
+async function expectTrueStatements(namespace: string, row: Row, messages: readonly string[]): Promise<void> {
+  const text = messages.join('\n');
+  const statements = STATEMENTS.filter(([pattern]) => pattern.test(text));
+  // These requests are allowed in both modes, but their effects differ, so the caller must be told which applies.
+  if (row.ownsClaims || row === LEADER_EVICTION) expect(statements).toHaveLength(1);
+  for (const [pattern, isTrue] of statements) {
+    const [statement, name = ''] = pattern.exec(text) ?? [];
+    expect({ statement, isTrue: await isTrue(namespace, name) }).toStrictEqual({ statement, isTrue: true });
+  }
 }
 
 async function listCounts(metric: string, namespace: string): Promise<readonly string[]> {
@@ -242,7 +330,7 @@ function listLoggedReasons(namespace: string): readonly string[] {
   const lines = upgraded.cluster.log.split('\n').filter((line) => line.includes('"wouldDeny":true'));
   return lines
     .map((line) => JSON.parse(line))
-    .filter((line) => line.namespace === namespace && line.dryRun !== true)
+    .filter((line) => line.namespace === namespace && line.user === 'requester')
     .map(({ reason }) => String(reason));
 }
 
@@ -268,7 +356,9 @@ async function listDenials(prefix: string, rows: readonly Row[]): Promise<readon
 
 /** Returns what kubectl prints to standard error for a dry run. */
 async function tryDryRun(namespace: string, command: string): Promise<string> {
-  return (await kubectl(namespace, command, '--dry-run=server')).stderr;
+  // kubectl ignores --dry-run together with --raw.
+  const dryRun = command.includes('--raw') ? command.replace('/eviction', '/eviction?dryRun=All') : `${command} --dry-run=server`;
+  return (await kubectl(namespace, dryRun)).stderr;
 }
 
 const EXIT_CODES = [1, 0, 1, 0, 1, 0, 1, 0, 1, 0, 1, 0];
@@ -285,12 +375,14 @@ describe('enforcing', () => {
   test.each(NUMBERED)('%s', async (_title, index, row) => {
     const namespace = `enforce-${index}`;
     await prepare(namespace, row);
+    const dryRun = await tryDryRun(namespace, row.request);
     const { exitCode, stderr, annotations } = await send(namespace, row);
     expect({ exitCode, stderr }).toMatchObject({ exitCode: row.reason === undefined ? 0 : 1 });
     expect(stderr).not.toContain('audit mode');
     const byWebhook = exitCode === 0 ? undefined : annotations.find(([key]) => key === 'reason')?.[1];
     expect(stderr.includes("Policy 'deletion-protection") ? 'DeletionProtected' : byWebhook).toBe(row.reason);
     expect((await upgraded.etcd.waitForLeader()).name === 'etcd-0').toBe(row !== LEADER_EVICTION);
+    await expectTrueStatements(namespace, row, [dryRun, stderr]);
   });
 });
 
@@ -311,6 +403,8 @@ describe('in audit mode', () => {
     for (const via of ['direct', 'webhook']) {
       const args = ['check', 'etcd-0', '-n=audit-check', `--via=${via}`];
       expect((await runCommand(args, { KUBECONFIG: api.kubeconfig })).stderr).toContain('audit mode');
+      const eviction = await runCommand([...args, '--eviction'], { KUBECONFIG: api.kubeconfig });
+      expect(eviction).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('transfers no leadership') });
     }
   });
 
@@ -328,8 +422,10 @@ describe('in audit mode', () => {
     const reasons = row.reason === undefined ? [] : [row.reason];
     const reasonsOfWebhook = row.kind === 'policy' ? [] : reasons;
     await prepare(namespace, row);
+    const dryRun = await tryDryRun(namespace, row.request);
     const { exitCode, stderr, annotations } = await send(namespace, row);
     expect({ exitCode, stderr }).toMatchObject({ exitCode: 0 });
+    await expectTrueStatements(namespace, row, [dryRun, stderr]);
 
     const warned = [...stderr.matchAll(/would deny this request \((\w+)\): \S/g)].map(([, reason]) => reason);
     expect(warned).toStrictEqual(reasons);
@@ -352,6 +448,23 @@ describe('in audit mode', () => {
     await expect
       .poll(readEvents, POLL)
       .toStrictEqual(reasonsOfWebhook.map((reason) => expect.stringMatching(`by requester .*\\(${reason}\\)`)));
+    expect([dryRun, stderr, ...(await listEvents(namespace, 'source=etcd-guard'))].join('\n')).not.toMatch(PROMISE);
+  });
+
+  test('no Event says that an eviction was allowed if a PodDisruptionBudget rejects it', async () => {
+    const namespace = 'audit-budget';
+    const before = [
+      'label pod etcd-1 budget=none',
+      'create pdb none --selector=budget=none --min-available=1',
+      'patch pdb none --subresource=status --type=merge -p {"status":{"observedGeneration":1}}',
+      disconnect('etcd-2'),
+    ];
+    await prepare(namespace, { before });
+    expect((await kubectl(namespace, evict('etcd-1'))).stderr).toContain('disruption budget');
+    expect(await isKept(namespace, 'pod', 'etcd-1')).toBe(true);
+    const readEvents = async () => (await listEvents(namespace, 'reason=WouldDeny')).join('\n');
+    await expect.poll(readEvents, POLL).toContain('(QuorumAtRisk)');
+    expect(await readEvents()).not.toMatch(/allowed|evicted/);
   });
 
   test('nothing has counted as a denial or a transfer', async () => {

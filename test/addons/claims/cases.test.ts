@@ -2,8 +2,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { decideClaim, ROWS, type ClaimSituation } from '../../../src/addons/claims/table.ts';
 import { formatVerdict } from '../../../src/addons/claims/messages.ts';
+import { getDenialCause } from '../../../src/text/denial.ts';
 import { buildCluster, type Cluster } from '../../decision/described-cluster.ts';
 import { parse, type Description } from '../../decision/dsl.ts';
+import { PROMISE } from '../../harness/guard/promises.ts';
 
 const CASES = new URL('cases.txt', import.meta.url);
 const PAGE = new URL('../../../docs/dev/decision.md', import.meta.url);
@@ -36,14 +38,14 @@ function buildSituation(cluster: Cluster, parsed: Description): ClaimSituation {
 }
 
 /** What becomes of the claim of a described pod, by the words of test/decision/dsl.ts; `going` is the claim's. */
-function getOutcome(description: string): string {
+function getOutcome(description: string, isAuditMode = false): string {
   const parsed = parse(description);
   const cluster = buildCluster(parsed);
   const asked = buildSituation(cluster, parsed);
   let { answers, proof }: Pick<ClaimSituation, 'answers' | 'proof'> = asked;
   const steps: string[] = [];
   for (;;) {
-    const decision = decideClaim({ ...asked, answers, proof });
+    const decision = decideClaim({ ...asked, answers, proof, isAuditMode });
     if (decision.kind === 'ask') {
       steps.push('asked');
       answers = cluster.answers(cluster.leader);
@@ -71,6 +73,16 @@ test('decides each PVC deletion in cases.txt as the case expects', () => {
   );
   if (process.env['UPDATE_CASES']) writeFileSync(CASES, decided);
   expect(decided).toBe(readFileSync(CASES, 'utf8'));
+});
+
+test('in audit mode each case has the same verdict, and promises nothing', () => {
+  const descriptions = readFileSync(CASES, 'utf8').match(/^delete .*/gm) ?? [];
+  expect(descriptions.filter((description) => PROMISE.test(getOutcome(description))).length).toBeGreaterThan(5);
+  for (const description of descriptions) {
+    const audited = getOutcome(description, true);
+    expect(audited.split('\n', 2)).toStrictEqual(getOutcome(description).split('\n', 2));
+    expect(getDenialCause(audited)).not.toMatch(PROMISE);
+  }
 });
 
 test('docs/dev/decision.md lists the rows of the PVC decision table', () => {

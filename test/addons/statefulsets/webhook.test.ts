@@ -1,6 +1,7 @@
 import { evaluate } from '@marcbachmann/cel-js';
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
+import type { Mode } from '../../../src/webhook/admission/mode.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { serveKubernetes } from '../../../src/addons/statefulsets/webhook.ts';
@@ -20,6 +21,7 @@ import {
 } from '../../fakes/kubernetes-objects.ts';
 import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
 import { matchConditions } from '../../harness/guard/match-conditions.ts';
+import { PROMISE } from '../../harness/guard/promises.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
@@ -63,7 +65,7 @@ const buildScale = (replicas: number) => ({
 });
 
 /** `allowed`, or the reason; then the warnings. */
-async function answerTo(request: object): Promise<readonly string[]> {
+async function answerTo(request: object, mode: Mode = 'enforce'): Promise<readonly string[]> {
   metrics = new Metrics('test');
   const reader = new ClusterReader({
     api,
@@ -72,7 +74,7 @@ async function answerTo(request: object): Promise<readonly string[]> {
     onView: () => undefined,
   });
   const { handle } = serveKubernetes({
-    mode: 'enforce',
+    mode,
     reader,
     metrics,
     recordEvent: (one) => void recordedEvents.push(one),
@@ -683,6 +685,28 @@ describe('with deletion protection', () => {
     api.put(buildSet(DELETES_CLAIMS));
     api.put(guardObject({ spec: { policy: { ...policy, exempt: ['jane'] } }, status }));
     expect(await answerTo(scaleRequest(0))).toEqual(['allowed', expect.stringContaining('exempt')]);
+  });
+
+  test.each([{}, { suspend: true }, { policy: { ...policy, shutdown: 'Deny', exempt: ['jane'] } }])(
+    'says in audit mode that the data is deleted with the StatefulSet: %j',
+    async (spec) => {
+      api.put(guardObject({ spec: { policy, ...spec }, status }));
+      expect(await answerTo(deleteRequest({}, buildSet(DELETES_CLAIMS)), 'audit')).toEqual([
+        'allowed',
+        expect.not.stringMatching(PROMISE),
+        'Its data is deleted with its PVCs. Deletion protection has no effect in audit mode.',
+      ]);
+    },
+  );
+
+  test.each([
+    ['DeletionProtected', DELETES_CLAIMS],
+    ['Unverifiable', {}],
+  ])('reports a scale-down as %s in audit mode, and promises nothing', async (reason, spec) => {
+    api.put(buildSet(spec));
+    for (const pod of ['etcd-0', 'etcd-1']) etcd.stop(pod);
+    expect(await answerTo(scaleRequest(1), 'audit')).toEqual([reason]);
+    expect(recordedEvents).toMatchObject([{ reason: 'WouldDeny', message: expect.not.stringMatching(PROMISE) }]);
   });
 
   test('allows deleting the StatefulSet, with a warning that the PVCs stay', async () => {

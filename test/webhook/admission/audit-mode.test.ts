@@ -5,6 +5,7 @@ import type { Policy, Situation } from '../../../src/decision/situation.ts';
 import type { HandOffStep, Verdict } from '../../../src/decision/verdict.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
+import { getDenialCause } from '../../../src/text/denial.ts';
 import { getField } from '../../../src/text/json.ts';
 import { assumeTransfer } from '../../../src/webhook/admission/assumed-transfer.ts';
 import { allowEverything, formatAuditWarning, parseAuditWarning } from '../../../src/webhook/admission/audit-mode.ts';
@@ -17,6 +18,7 @@ import { scenes, type Scene } from '../../decision/random-situation.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { createSource, loadedGuard } from '../../fakes/guards.ts';
 import { deleteReview, evictionReview } from '../../harness/guard/guard-process.ts';
+import { PROMISE } from '../../harness/guard/promises.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const UNREADABLE: GuardSource = {
@@ -168,6 +170,17 @@ function evaluate({ situation, answers, proof }: Scene): readonly [Verdict | Han
 
 describe('for random clusters', () => {
   const results = fc.sample(scenes, { numRuns: 3_000, seed: 1 }).map(evaluate);
+
+  test('audit mode changes only the wording of a verdict, which then promises nothing', () => {
+    for (const [enforced, situation] of results) {
+      if (enforced.kind === 'handOff') continue;
+      const audited = decide({ ...situation, isAuditMode: true });
+      if (!('message' in audited)) throw new Error('audit mode reached no verdict');
+      const { message, warnings } = audited;
+      expect(audited).toStrictEqual({ ...enforced, message, warnings });
+      expect([getDenialCause(message), ...warnings].join('\n')).not.toMatch(PROMISE);
+    }
+  });
 
   test('the warning has the reason and a cause within 256 characters, and no command', () => {
     const denials = results.flatMap(([decision]) => (decision.kind === 'deny' ? [decision] : []));
