@@ -25,7 +25,7 @@ async function switchTo({ guard, etcd }: Stage, mode: Mode): Promise<void> {
 /** Switches to audit mode for the work, and back to enforcing afterwards, also after a failure. */
 export async function inAuditMode(stage: Stage, work: () => Promise<void>): Promise<void> {
   const { nodes } = stage;
-  await runInNestedScope(async () => {
+  await runInNestedScope('auditing', async () => {
     // The new replicas need nodes.
     defer(() => nodes.scheduleOnlyOn(nodes.active).then(() => switchTo(stage, 'enforce')));
     await switchTo(stage, 'audit');

@@ -76,7 +76,6 @@ async function disruptInAuditMode(stage: Stage): Promise<void> {
 export const AUDIT: Scenario = {
   name: 'audit-mode',
   async run(stage) {
-    const { nodes } = stage;
     const kept = await readKept(stage);
     await inAuditMode(stage, async () => {
       assert.deepEqual(await readKept(stage), kept);
