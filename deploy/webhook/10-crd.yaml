@@ -750,6 +750,116 @@ spec:
                     The mode of the whole installation. Enforce: etcd-guard denies unsafe requests. Audit:
                     nothing is protected, and etcd-guard only reports the requests that it would deny.
                   enum: [Enforce, Audit]
+                trial:
+                  type: object
+                  description: >-
+                    What enforcing would have done while etcd-guard was in audit mode, without dry runs. The record stays after a switch to enforcing, and the next trial replaces it. etcd-guard status shows it as a report.
+                  properties:
+                    startTime:
+                      type: string
+                      format: date-time
+                      description: When recording began.
+                    renewTime:
+                      type: string
+                      format: date-time
+                      description: >-
+                        When etcd-guard last confirmed that it was recording. It equals status.lastCheckTime unless recording has ended or is interrupted.
+                    endTime:
+                      type: string
+                      format: date-time
+                      description: When etcd-guard began to enforce. Absent during the trial.
+                    gaps:
+                      type: array
+                      description: >-
+                        The periods whose requests may be missing, because etcd-guard was down for minutes, an older version ran, or the API server did not call the webhook. If there are too many, the oldest are joined.
+                      items:
+                        type: object
+                        properties:
+                          startTime:
+                            type: string
+                            format: date-time
+                            description: When recording was last confirmed.
+                          endTime:
+                            type: string
+                            format: date-time
+                            description: When recording resumed or ended.
+                    wouldDeny:
+                      type: array
+                      description: >-
+                        The requests that enforcing would have denied, by kind and reason.
+                      items:
+                        type: object
+                        properties:
+                          kind:
+                            type: string
+                            description: Pod, PersistentVolumeClaim or StatefulSet.
+                          reason:
+                            type: string
+                            description: >-
+                              The reason of the denial. etcd-guard explain REASON describes it.
+                          count:
+                            type: integer
+                            format: int64
+                            description: >-
+                              The number of incidents. A request is a retry, and is not counted, if it follows one for the same uid within an hour.
+                          lastTime:
+                            type: string
+                            format: date-time
+                            description: >-
+                              When the last request was made. Retries update this time once a minute.
+                          lastObject:
+                            type: string
+                            description: The name of the last request's object.
+                          lastCaller:
+                            type: string
+                            description: The user who made the last request.
+                          recentObjects:
+                            type: array
+                            description: The latest objects, by which retries are recognized.
+                            items:
+                              type: object
+                              properties:
+                                uid:
+                                  type: string
+                                  description: The object's uid, or its name if the uid is unknown.
+                                time:
+                                  type: string
+                                  format: date-time
+                                  description: When the last request for the object was made.
+                    wouldTransfer:
+                      type: object
+                      description: >-
+                        The requests for the leader's pod that enforcing would have allowed after a leadership transfer.
+                      properties:
+                        count:
+                          type: integer
+                          format: int64
+                          description: >-
+                            The number of incidents. A request is a retry, and is not counted, if it follows one for the same uid within an hour.
+                        lastTime:
+                          type: string
+                          format: date-time
+                          description: >-
+                            When the last request was made. Retries update this time once a minute.
+                        lastObject:
+                          type: string
+                          description: The name of the last request's object.
+                        lastCaller:
+                          type: string
+                          description: The user who made the last request.
+                        recentObjects:
+                          type: array
+                          description: The latest objects, by which retries are recognized.
+                          items:
+                            type: object
+                            properties:
+                              uid:
+                                type: string
+                                description: The object's uid, or its name if the uid is unknown.
+                              time:
+                                type: string
+                                format: date-time
+                                description: When the last request for the object was made.
                 conditions:
                   type: array
                   description: >-

@@ -6,6 +6,7 @@ import {
   STATUS_COLUMNS,
   volumeRecordsSchema,
 } from '../../src/kubernetes/guards/guard-resource-schema.ts';
+import { trialSchema } from '../../src/kubernetes/guards/trial-record.ts';
 import { ADD_ONS } from '../../src/addons/registry.ts';
 import { loadHooks } from '../../src/cli/hooks.ts';
 import type { Checked } from './structure.ts';
@@ -20,6 +21,7 @@ export const CRDS: Readonly<Record<string, Checked>> = {
       ...statusSchema.shape,
       disruptedPods: ledgerSchema.optional(),
       volumes: volumeRecordsSchema.optional(),
+      trial: trialSchema.optional(),
     }),
     columns: STATUS_COLUMNS,
   },

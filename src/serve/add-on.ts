@@ -9,6 +9,7 @@ import type { RecordEvent, DecisionRecord } from '../webhook/admission/events.ts
 import type { Mode } from '../webhook/admission/mode.ts';
 import type { CheckOperator } from '../webhook/admission/operator-lookup.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
+import type { RecordIncident } from '../webhook/admission/trial-incident.ts';
 import type { Adviser } from '../webhook/admission/validation-webhook.ts';
 import type { WriteContext, ReconcileHook } from '../status/reconcile-hook.ts';
 import type { StatusSource } from '../status/observation.ts';
@@ -42,6 +43,7 @@ export interface AddOnContext extends Telemetry {
   readonly reader: ClusterReader;
   readonly checkOperator: CheckOperator;
   readonly recordEvent: RecordEvent;
+  readonly recordIncident?: RecordIncident;
   /**
    * The name of the ValidatingWebhookConfiguration for pods. Add-ons name their own configurations with this prefix.
    */

@@ -2,6 +2,7 @@ import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
 import type { CheckOperator } from '../webhook/admission/operator-lookup.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
+import type { RecordIncident } from '../webhook/admission/trial-incident.ts';
 import type { StatusSource } from '../status/observation.ts';
 import type { CertificateStorage } from './serving-certificate.ts';
 
@@ -13,6 +14,8 @@ export interface Backend {
    */
   readonly checkOperator?: CheckOperator;
   readonly recordEvent: RecordEvent;
+  /** Absent if guards come from files. */
+  readonly recordIncident?: RecordIncident;
   /** Handlers other than `/validate`, by path. */
   readonly extraHandlers?: ReadonlyMap<string, ReviewHandler>;
   readonly status: StatusSource;

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { StatusReconciler } from '../status/status-reconciler.ts';
+import { TrialRecorder } from '../status/trial/recorder.ts';
 import { watchGuards } from '../status/watched-guards.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard } from '../decision/situation.ts';
@@ -9,6 +10,7 @@ import type { ApiError } from '../kubernetes/api/api.ts';
 import { Lease, type LeaseConfig } from '../kubernetes/api/lease.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';
 import { WarningThrottle } from '../telemetry/warnings.ts';
+import type { TrialIncident } from '../webhook/admission/trial-incident.ts';
 import type { CommandContext } from '../cli/context.ts';
 import type { AddOnContext, RunningAddOn } from './add-on.ts';
 
@@ -24,6 +26,7 @@ interface ControllersContext
 const LEASE_NAME = 'etcd-guard-status';
 /** The namespace in the shipped manifests, used by a replica that runs outside a pod. */
 const DEFAULT_NAMESPACE = 'etcd-guard';
+const TRIAL_FLUSH_TIMEOUT_MS = 4_000;
 
 /**
  * Creates the controllers that watch EtcdGuards and, while this replica holds the Lease, update their status.
@@ -71,6 +74,11 @@ export function createControllers(context: ControllersContext) {
     onFailed,
   });
   metrics.collectUnguardedPods(() => reconciler.unguardedPods);
+  const trial = new TrialRecorder({
+    api,
+    listGuards: (namespace) => guards.listInNamespace(namespace),
+    onFailed: (guard, error) => warnings.warn(guard, "can't write the record of the trial", error),
+  });
   const lease = new Lease(api, buildLeaseConfig(context), {
     onStartedLeading() {
       warnings.reset('Lease');
@@ -96,6 +104,7 @@ export function createControllers(context: ControllersContext) {
     },
     /** Passes the cluster view from a review to the reconciler. */
     recordReview: (guard: Guard, view: ClusterView) => reconciler.onReviewed(guard, view),
+    recordIncident: (incident: TrialIncident) => trial.record(incident),
     mayWrite,
     /** True if a cached EtcdGuard in the namespace lists this uid in `status.volumes`. */
     isRecordedVolume: (namespace: string, uid: string) =>
@@ -103,10 +112,10 @@ export function createControllers(context: ControllersContext) {
     listWatchedGuards: (namespace: string) => (guards.isFollowing ? guards.listInNamespace(namespace) : []),
     /** Returns all guards, whether or not this replica holds the Lease. */
     listGuards: () => guards.all,
-    /** Stops the controllers and releases the Lease, within a few seconds. */
+    /** Stops the controllers, flushes the record of the trial and releases the Lease, within a few seconds. */
     async stop() {
       guards.stop();
-      await lease.stop();
+      await Promise.all([lease.stop(), trial.close(TRIAL_FLUSH_TIMEOUT_MS)]);
     },
   };
 }

@@ -1,6 +1,7 @@
 import { createTimeBudget } from '../webhook/admission/deadline.ts';
 import { createValidationWebhook } from '../webhook/admission/validation-webhook.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
+import type { RecordIncident } from '../webhook/admission/trial-incident.ts';
 import { connectOrThrow, NO_CONFIG_HINT } from '../cli/guards/from-kubernetes.ts';
 import { validateGuard } from '../kubernetes/guards/validate-guard.ts';
 import type { ServeConfig } from '../cli/options.ts';
@@ -62,6 +63,7 @@ export async function openKubernetesBackend(
   const checkOperator = createOperatorCheck(api);
   const events = createEventRecorder(api, context.log);
   const recordEvent: RecordEvent = (newEvent) => events.recordEvent(newEvent);
+  const recordIncident: RecordIncident = (incident) => controllers.recordIncident(incident);
   const mayWrite = (): boolean => controllers.mayWrite();
   const isRecordedVolume = (namespace: string, uid: string): boolean => controllers.isRecordedVolume(namespace, uid);
   const addOnContext = {
@@ -71,6 +73,7 @@ export async function openKubernetesBackend(
     reader,
     checkOperator,
     recordEvent,
+    recordIncident,
     webhookConfiguration,
     mayWrite,
     isRecordedVolume,
@@ -92,6 +95,7 @@ export async function openKubernetesBackend(
       [...runningAddOns, validationWebhook].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),
     ),
     recordEvent,
+    recordIncident,
     status,
     certificates: {
       api,

@@ -130,7 +130,7 @@ async function listenForService(
 }
 
 function createWebhookServer(
-  { source, checkOperator, recordEvent, extraHandlers }: Backend,
+  { source, checkOperator, recordEvent, recordIncident, extraHandlers }: Backend,
   recordDecision: (record: DecisionRecord) => void,
   rejectionLog: RejectionLog,
   { metrics, log, traces, clients, mode }: ServeContext & Pick<Access, 'clients'> & Pick<ServeConfig, 'mode'>,
@@ -142,6 +142,7 @@ function createWebhookServer(
     metrics,
     log,
     recordEvent,
+    recordIncident,
     recordDecision,
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now(),

@@ -73,6 +73,11 @@ export function getStatusMaxAgeMs(objectCount: number, sinceWrittenMs: number): 
   return sinceWrittenMs < renewMs ? Infinity : renewMs;
 }
 
+/** Returns the age of `lastCheckTime` that shows an outage. It allows for a failed write or a new Lease holder. */
+export function getMaxSilenceMs(clusterCount: number): number {
+  return 2 * (getStatusMaxAgeMs(clusterCount, Infinity) + getIdleIntervalMs(clusterCount));
+}
+
 /**
  * True if `lastCheckTime` needs renewing. A time far in the future, written by a wrong clock, is also renewed.
  */

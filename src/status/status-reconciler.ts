@@ -11,6 +11,7 @@ import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
+import { parseTrialRecord, type TrialRecord } from '../kubernetes/guards/trial-record.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { Mode } from '../webhook/admission/mode.ts';
 import { buildGuardStatus, getStoredWorkloadConditions } from './guard-snapshot.ts';
@@ -29,9 +30,11 @@ import { NodeCache } from './placement.ts';
 import { PodWatches, type CachedPod, countUnguardedPods } from './pod-watches.ts';
 import { ProtectedNamespaces } from './protected-namespaces.ts';
 import { syncRoleLabels, removeStaleRoleLabels } from './role-labels.ts';
+import { advanceTrial } from './trial/period.ts';
 import { readNextVolumeRecords } from './volume-updates.ts';
 import { type CachedGuard, type WatchedGuards } from './watched-guards.ts';
 import {
+  getMaxSilenceMs,
   getStatusMaxAgeMs,
   type ReconcileSchedule,
   MIN_RECONCILE_INTERVAL_MS,
@@ -104,6 +107,7 @@ export class StatusReconciler {
   readonly #namespaces: ProtectedNamespaces;
   /** The state of every guard, by key. Empty unless this replica holds the Lease. */
   readonly #states = new Map<string, GuardState>();
+  readonly #startedAtMs = Date.now();
   #labelCleanupTimer: NodeJS.Timeout | undefined;
   #holdsLease = false;
 
@@ -323,7 +327,14 @@ export class StatusReconciler {
     state.lastViewSummary = summarizeView(roundResult.view);
     state.unprotectedPodCount = guard.suspended === true ? 0 : (protectionGap?.pods?.length ?? 0);
     onObserved(guard, toClusterMetrics(resolved, roundResult.view, status));
-    await this.#writeStatus(resolved, withMode(status, mode), roundResult, state);
+    const trial = advanceTrial(parseTrialRecord(object), status.lastCheckTime, {
+      mode,
+      replicaStartedAtMs: this.#startedAtMs,
+      receivesReviews: protectionGap === null || protectionGap.pods !== undefined,
+      lastCheckTime: resolved.storedStatus.lastCheckTime,
+      maxSilenceMs: getMaxSilenceMs(this.#states.size),
+    });
+    await this.#writeStatus(resolved, { status: withMode(status, mode), trial }, roundResult, state);
     await this.#writeToPods(resolved, roundResult, state);
   }
 
@@ -359,7 +370,7 @@ export class StatusReconciler {
   /** Writes the status, unless nothing significant has changed. */
   async #writeStatus(
     resolved: ResolvedGuard,
-    status: ClusterStatus,
+    { status, trial }: { readonly status: ClusterStatus; readonly trial: TrialRecord | null },
     round: RoundResult,
     state: GuardState,
   ): Promise<void> {
@@ -370,6 +381,7 @@ export class StatusReconciler {
     const next = buildStatusWrite({
       ...resolved,
       status,
+      trial,
       volumes,
       ignoreMessages: sinceWrittenMs < MESSAGE_UPDATE_INTERVAL_MS,
       maxStatusAgeMs: getStatusMaxAgeMs(this.#states.size, sinceWrittenMs),

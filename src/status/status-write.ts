@@ -13,6 +13,7 @@ import {
 } from '../kubernetes/guards/guard-resource.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import { parseVolumeRecords, type VolumeRecords } from '../kubernetes/guards/volume-records.ts';
+import { parseTrialRecord, type TrialRecord } from '../kubernetes/guards/trial-record.ts';
 import type { ClusterStatus } from './cluster-status.ts';
 import { toSingleLine, truncateLine } from '../text/sanitize.ts';
 import { needsStatusRefresh } from './intervals.ts';
@@ -26,6 +27,8 @@ interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'storedStatus'> {
    * index, which changes all the time.
    */
   readonly volumes: VolumeRecords;
+  /** The value to store in `status.trial`. Without one, the stored value is kept. */
+  readonly trial?: TrialRecord | null;
   /** If true, a change in condition messages alone does not cause a write. */
   readonly ignoreMessages: boolean;
   /** The maximum age of `lastCheckTime` while nothing else changes. */
@@ -59,11 +62,22 @@ export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
     Object.keys(activeEntries).length === Object.keys(entries).length &&
     isDeepStrictEqual(toComparableClaims(parseVolumeRecords(object)), toComparableClaims(update.volumes));
   const nowMs = Date.parse(update.status.lastCheckTime);
-  if (unchanged && !needsStatusRefresh(previous.lastCheckTime, nowMs, update.maxStatusAgeMs)) return null;
+  const isDue = needsStatusRefresh(previous.lastCheckTime, nowMs, update.maxStatusAgeMs) || isTrialDue(update);
+  if (unchanged && !isDue) return null;
   const ledger = Object.keys(activeEntries).length === 0 ? {} : { disruptedPods: activeEntries };
   const volumes = Object.keys(update.volumes).length === 0 ? {} : { volumes: update.volumes };
-  const status = { ...getUnknownFields(object), ...next, ...ledger, ...volumes };
+  const trial = update.trial ?? getRawStatus(object)['trial'];
+  const status = { ...getUnknownFields(object), ...next, ...ledger, ...volumes, ...(trial !== undefined && { trial }) };
   return { object: { ...object, status }, hasChanges: !unchanged };
+}
+
+/**
+ * True if the record of the trial starts, resumes or ends. An older CRD drops the record, which then starts anew in each
+ * reconcile. So it causes no write while the last one is recent, which is when the maximum age is infinite.
+ */
+function isTrialDue({ object, trial = null, maxStatusAgeMs }: StatusUpdate): boolean {
+  if (trial === null || maxStatusAgeMs === Infinity) return false;
+  return !isDeepStrictEqual({ ...parseTrialRecord(object), renewTime: null }, { ...trial, renewTime: null });
 }
 
 function toComparableClaims(records: VolumeRecords): unknown {

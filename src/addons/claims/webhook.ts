@@ -37,13 +37,14 @@ const ETCD_CLAIM_NAME = /\betcd\b.*-\d+$/;
 export function serveKubernetes(
   context: Pick<
     AddOnContext,
-    'reader' | 'checkOperator' | 'recordEvent' | 'metrics' | 'log' | 'isRecordedVolume' | 'mode'
+    'reader' | 'checkOperator' | 'recordEvent' | 'recordIncident' | 'metrics' | 'log' | 'isRecordedVolume' | 'mode'
   >,
 ) {
   const reporter: ObjectReporter = {
     mode: context.mode,
     metrics: context.metrics,
     recordEvent: context.recordEvent,
+    recordIncident: context.recordIncident,
     counter: context.metrics.add(metricDescriptions).claims,
     logVerdict: (fields) => context.log.info(fields, 'decided on a claim'),
     logFailure: (fields) => context.log.error(fields, 'could not judge a claim'),

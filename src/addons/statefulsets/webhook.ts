@@ -65,13 +65,14 @@ interface GuardedStatefulSet {
  * Creates the webhook that reviews shrinks: changes of a StatefulSet that may remove several pods at once, such as a
  * scale-down, a deletion or a `Recreate` update.
  */
-export function serveKubernetes(context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log' | 'mode'>) {
+export function serveKubernetes(context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'recordIncident' | 'metrics' | 'log' | 'mode'>) {
   const { reader, log } = context;
   const isAuditMode = context.mode === 'audit';
   const reporter: ObjectReporter = {
     mode: context.mode,
     metrics: context.metrics,
     recordEvent: context.recordEvent,
+    recordIncident: context.recordIncident,
     counter: context.metrics.add(metricDescriptions).shrinks,
     logVerdict: (fields) => log.info(fields, 'decided on a StatefulSet'),
     logFailure: (fields) => log.error(fields, 'could not judge a StatefulSet'),

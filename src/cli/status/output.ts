@@ -8,6 +8,7 @@ import { formatDocument } from '../format-document.ts';
 import type { Terminal } from '../streams.ts';
 import { formatTable, wrapParagraph, type Column } from '../table.ts';
 import type { StatusReport, PodReport, GuardReport, ObjectReport, SkippedCluster } from './report.ts';
+import { formatTrials } from './trial.ts';
 
 const POD: Column = { title: 'POD', wraps: true };
 const DELETE_NOW: Column = { title: 'DELETE NOW' };
@@ -20,14 +21,15 @@ const SKIPPED_COLUMNS: readonly Column[] = [
   { title: 'REASON' },
 ];
 
-/** Formats each guard, followed by one table per kind of add-on object, and the skipped clusters. */
+/** Formats each guard, followed by one table per kind of add-on object, the skipped clusters, and the trials. */
 export function formatStatusTables({ guards, addOnObjects, skipped = [] }: StatusReport, width?: number): string {
   const objectTables = groupByKind(addOnObjects).map(([{ columns }, objects]) => {
     const rows = objects.map(({ title, cells }) => [title, ...Object.values(cells)]);
     return formatTable(columns, rows, width ?? Infinity);
   });
   const skippedTables = skipped.length === 0 ? [] : [formatSkippedClusters(skipped, width)];
-  return [...guards.map((entry) => formatGuard(entry, width)), ...objectTables, ...skippedTables].join('\n');
+  const guardTables = guards.map((entry) => formatGuard(entry, width));
+  return [...guardTables, ...objectTables, ...skippedTables, ...formatTrials(guards, width)].join('\n');
 }
 
 function formatSkippedClusters(clusters: readonly SkippedCluster[], width = Infinity): string {

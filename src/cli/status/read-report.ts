@@ -33,6 +33,7 @@ import {
   describeRecordedStatus,
   describeStaleStatus,
 } from './recorded-status.ts';
+import { buildTrialReport } from './trial.ts';
 
 /** Limits concurrent requests: queries of etcd clusters, or server-side dry runs for pods. */
 const MAX_CONCURRENCY = 8;
@@ -55,7 +56,7 @@ export async function readStatusReport(
   const [reports, addOnObjects = [], skipped] = await Promise.all([
     guardAccess
       .find(namespace, name, selector)
-      .then((snapshots) => Promise.all(snapshots.map((snapshot) => readGuardReport(snapshot, context)))),
+      .then((snapshots) => Promise.all(snapshots.map((snapshot) => readGuardReport(snapshot, snapshots.length, context)))),
     showsAll ? guardAccess.listAddOnObjects?.(namespace) : [],
     showsAll ? readSkippedClusters(guardAccess, namespace) : {},
   ]);
@@ -78,7 +79,7 @@ interface ReadContext extends Pick<StatusQuery, 'via'> {
   readonly timeoutMs: number | undefined;
 }
 
-async function readGuardReport(snapshot: GuardSnapshot, context: ReadContext): Promise<GuardReport> {
+async function readGuardReport(snapshot: GuardSnapshot, guardCount: number, context: ReadContext): Promise<GuardReport> {
   const { guardAccess, via, semaphore } = context;
   const report =
     via === 'webhook' && guardAccess.api !== null
@@ -95,7 +96,8 @@ async function readGuardReport(snapshot: GuardSnapshot, context: ReadContext): P
     ...listSpecNotes(isAuditMode ? toAuditCondition(snapshot.accepted) : snapshot.accepted),
     ...describeDeletionProtection(report.item.status),
   ];
-  return { ...report, notes };
+  const trial = buildTrialReport(snapshot.object, { isAuditMode, guardCount });
+  return { ...report, item: { ...report.item, ...(trial !== null && { trial }) }, notes };
 }
 
 /**

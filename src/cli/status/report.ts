@@ -10,6 +10,7 @@ import { toSentence, capitalize } from '../../text/sentence.ts';
 import type { Column } from '../table.ts';
 import { describeLastKnownVoters, getDisruptedPodsField } from './recorded-status.ts';
 import { describeHealthProblem } from '../../decision/messages/causes.ts';
+import type { TrialReport } from './trial.ts';
 
 /**
  * The verdict that deleting a pod would get now. `decision` is null if it cannot be determined from
@@ -34,6 +35,8 @@ interface GuardItem extends ReturnType<typeof buildDocument> {
   /** Present if `status` is the EtcdGuard's stored status, not a live observation. `why` says why it is shown. */
   readonly recorded?: { readonly lastWritten: string | null; readonly why: string };
   readonly pods: readonly PodReport[];
+  /** Present in audit mode, and while the EtcdGuard has the record of a trial. */
+  readonly trial?: TrialReport;
 }
 
 /** A guard's JSON item, plus details that only the text output shows. */

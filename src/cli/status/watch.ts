@@ -160,9 +160,9 @@ function formatUpdate(
 
 /**
  * These fields are ignored when reports are compared, because they can hold the time of the poll: a condition that was
- * never written to the EtcdGuard has no time of its own.
+ * never written to the EtcdGuard has no time of its own. A trial's `renewTime` follows `lastCheckTime`.
  */
-const TIMESTAMP_FIELDS: ReadonlySet<string> = new Set(['lastTransitionTime', 'lastCheckTime']);
+const TIMESTAMP_FIELDS: ReadonlySet<string> = new Set(['lastTransitionTime', 'lastCheckTime', 'renewTime']);
 
 function serializeWithoutTimes({ guards, addOnObjects, skipped }: StatusReport): string {
   return JSON.stringify([[...guards, ...addOnObjects].map(({ item }) => item), skipped ?? []], (key, value: unknown) =>

@@ -169,7 +169,7 @@ const memberStatus = z.object({
   lag: count.optional(),
 });
 
-/** The fields of `status` that describe the cluster: all except `disruptedPods` and `volumes`. */
+/** The fields of `status` that describe the cluster: all except `disruptedPods`, `volumes` and `trial`. */
 export const statusSchema = z.object({
   observedGeneration: count.optional(),
   // The reason of the most severe condition that is not True. Absent if all are True.

@@ -162,10 +162,10 @@ function describeFirstProblem(content: unknown, [first]: readonly SpecProblem[])
 
 /** True if this version writes this field of `status`. */
 export function isKnownStatusField(field: string): boolean {
-  return field === 'disruptedPods' || field === 'volumes' || Object.hasOwn(statusSchema.shape, field);
+  return ['disruptedPods', 'volumes', 'trial'].includes(field) || Object.hasOwn(statusSchema.shape, field);
 }
 
-/** Parses `status` without `disruptedPods` and `volumes`. Invalid fields are dropped, and later overwritten. */
+/** Parses `status` without `disruptedPods`, `volumes` and `trial`. Drops invalid fields, which are later overwritten. */
 export function parseGuardStatus(content: unknown): EtcdGuard['status'] {
   return parseValidFields(statusSchema, toRecord(content)['status']);
 }

@@ -99,6 +99,7 @@ function toAuditedDenial(
     reason,
     message,
     description: describeRequest(request),
+    caller: request.user.name,
     involvedObjects: listInvolvedObjects(request, clusters),
     dryRun: request.dryRun,
   };

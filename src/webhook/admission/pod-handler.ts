@@ -26,12 +26,14 @@ import {
 import { reviewPodRequest, type PodReviewContext, type ReviewResult } from './review.ts';
 import { createReviewHandler, type ReceivedReview, type ReviewHandler } from './review-handler.ts';
 import { parsePodRequest, type GuardedRequest } from './request.ts';
+import type { RecordIncident } from './trial-incident.ts';
 
 /** The dependencies of the pod webhook. */
 export interface PodHandlerContext extends PodReviewContext {
   readonly metrics: Metrics;
   readonly log: Logger;
   readonly recordEvent: RecordEvent;
+  readonly recordIncident?: RecordIncident | undefined;
   /** Adds a decision to the list of recent ones, without blocking. Absent if there is no such list. */
   readonly recordDecision?: (record: DecisionRecord) => void;
   /** A monotonic clock in milliseconds; the same one that `arrivedAtMs` was read from. */
@@ -167,6 +169,10 @@ function reportDecision(
   context.recordDecision?.({ ...getRecordFields(request), guard, decision, reason, message });
   if (audited) reportAudited(request, { guard: guard.name, reason, message, involvedObjects }, context);
   else for (const event of buildPodEvents(request, result, outcome)) context.recordEvent(event);
+  if (result.wouldTransfer === true) {
+    const { user, dryRun } = request;
+    context.recordIncident?.({ outcome: { kind: 'transfer' }, involvedObjects, caller: user.name, dryRun });
+  }
 }
 
 function reportAudited(
@@ -174,8 +180,9 @@ function reportAudited(
   denial: Pick<AuditedDenial, 'guard' | 'reason' | 'message' | 'involvedObjects'>,
   context: PodHandlerContext,
 ): void {
-  const { namespace, dryRun } = request;
-  reportAuditedDenial({ ...denial, kind: 'Pod', namespace, description: describeRequest(request), dryRun }, context);
+  const { namespace, user, dryRun } = request;
+  const description = describeRequest(request);
+  reportAuditedDenial({ ...denial, kind: 'Pod', namespace, description, caller: user.name, dryRun }, context);
 }
 
 /** Runs a callback that logs or records Events, and catches its errors so that they can't change the response. */

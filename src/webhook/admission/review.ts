@@ -2,7 +2,7 @@ import { allMembersAnswer, type ClusterView, countAllowedDisruptions } from '../
 import { needsSuccessor, decide, getClusterView, getViewForTarget } from '../../decision/decide.ts';
 import { withReadResults } from '../../decision/read-results.ts';
 import type { DataRetention, Evidence, Guard, HandOffState, Obstacle, Situation } from '../../decision/situation.ts';
-import type { Decision, HandOffStep, Verdict } from '../../decision/verdict.ts';
+import type { HandOffStep, Verdict } from '../../decision/verdict.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { assumeTransfer } from './assumed-transfer.ts';
 import { withDeadline, type Deadline } from './deadline.ts';
@@ -32,6 +32,8 @@ export interface ReviewResult {
   /** The last view of the etcd cluster; null if etcd was not queried. */
   readonly view: ClusterView | null;
   readonly handOff: HandOffState;
+  /** True if audit mode allows the request without the leadership transfer that enforcing would make first. */
+  readonly wouldTransfer?: boolean;
   /** Absent if the pod's Node was not read. */
   readonly onLostNode?: boolean | undefined;
   /** The objects to record Events on: the pod, then the guards that select it. */
@@ -159,7 +161,9 @@ class PodReview implements PodReviewKind {
   }
 
   decide(situation: Situation, snapshot: GuardedTarget): ReturnType<PodReviewKind['decide']> {
-    const decision = this.#decideInMode(situation);
+    const enforced = decide(situation);
+    const wouldTransfer = enforced.kind === 'handOff' && this.#context.mode === 'audit';
+    const decision = wouldTransfer ? decide(assumeTransfer(situation, enforced)) : enforced;
     if (decision.kind === 'ask' || decision.kind === 'prove') return decision;
     if (decision.kind === 'handOff') {
       return { kind: 'custom', run: (cluster) => this.#handOff(decision, cluster, situation) };
@@ -169,7 +173,7 @@ class PodReview implements PodReviewKind {
     const situationWithRequest = { ...situation, request: this.#request };
     return {
       kind: 'conclude',
-      result,
+      result: wouldTransfer ? { ...result, wouldTransfer } : result,
       persist: (cluster) =>
         persistReservation(decision, situationWithRequest, cluster, {
           deadline: this.#deadline,
@@ -197,12 +201,6 @@ class PodReview implements PodReviewKind {
       ([pod, answer]) => pod !== target.name && answer.kind === 'silent' && answer.isStopped === true,
     );
     return isAnotherPodStopped && countAllowedDisruptions(view) === 0;
-  }
-
-  #decideInMode(situation: Situation): Decision {
-    const decision = decide(situation);
-    const skipsTransfer = decision.kind === 'handOff' && this.#context.mode === 'audit';
-    return skipsTransfer ? decide(assumeTransfer(situation, decision)) : decision;
   }
 
   async #handOff(step: HandOffStep, cluster: GuardedCluster, situation: Situation): Promise<Situation | 'reread'> {

@@ -140,6 +140,7 @@ function toAuditedDenial(change: Change, lock: Lock | null, reason: string, mess
     reason,
     message,
     description: describeChange(change),
+    caller: change.user.name,
     involvedObjects: listEventObjects(change, lock),
     dryRun: change.dryRun,
   };
