@@ -1,4 +1,4 @@
-import type { RuleContext } from './rule-context.ts';
+import { takesDataFromLostNode, type RuleContext } from './rule-context.ts';
 import type { PodFacts, Situation } from './situation.ts';
 import type { ProofStep } from './verdict.ts';
 
@@ -22,10 +22,7 @@ export function isSilentOnLostNode({ situation, answer }: RuleContext): boolean 
  * node with its data. A denial would only keep etcd one member short.
  */
 export function withProtectedClaimsKept(situation: Situation): Situation {
-  const { name, onLostNode, data } = situation.target;
-  if (onLostNode !== true || data.kind !== 'retained' || data.onHostPath === true) return situation;
-  const isSilent = (situation.answers?.get(name)?.kind ?? 'silent') === 'silent';
-  return isSilent ? { ...situation, pods: situation.pods.map(withoutAvertedRisk) } : situation;
+  return takesDataFromLostNode(situation) ? { ...situation, pods: situation.pods.map(withoutAvertedRisk) } : situation;
 }
 
 function withoutAvertedRisk(pod: PodFacts): PodFacts {
@@ -44,11 +41,11 @@ export function canMoveFromLostNode(context: RuleContext): boolean {
   return isSilentOnLostNode(context) && findTieToNode(context) === null;
 }
 
-/** Returns why the target's data can't follow its pod to another node, or null if it can. */
-function findTieToNode({ guard, situation: { target } }: RuleContext): ReasonToStay | null {
+/** Returns why the data of a silent target can't follow its pod from a lost node, or null if it can. */
+function findTieToNode({ guard, situation }: RuleContext): ReasonToStay | null {
   if (guard?.membersRunOnNodes === true) return { kind: 'StandIn' };
-  if (target.data.kind !== 'retained') return { kind: 'DataGoesWithPod' };
-  return target.data.onHostPath === true ? { kind: 'DataOnHostPath' } : null;
+  if (takesDataFromLostNode(situation)) return null;
+  return { kind: situation.target.data.kind === 'retained' ? 'DataOnHostPath' : 'DataGoesWithPod' };
 }
 
 /** A member whose disk stalls goes on naming its last leader. Returns the step that has those who name one serve a read. */

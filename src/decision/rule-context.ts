@@ -1,7 +1,7 @@
 import { isLeader, hasQuorum, countVotersToKeep, type ClusterView, type MemberView } from './cluster-view.ts';
 import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER, type LastCopyRisk } from './last-copy.ts';
 import type { MemberId } from './member-id.ts';
-import type { Answer, Guard, Reservation, Situation } from './situation.ts';
+import type { Answer, DataRetention, Guard, Reservation, Situation } from './situation.ts';
 
 /**
  * The input of a rule: a situation and the values derived from it. If it is unclear which member the target (the pod
@@ -92,6 +92,21 @@ export function losesVolume({ situation: { target } }: Pick<RuleContext, 'situat
 }
 
 /**
+ * True if the target is unreachable on a lost node, and its next pod would find its data on any other node. If the
+ * directory is unknown, the mounts decide. That gives up only data in the container, which any restart loses too.
+ */
+export function takesDataFromLostNode({ target, answers }: Situation): boolean {
+  const { name, onLostNode, data, writesOnlyToClaims } = target;
+  const isSilent = (answers?.get(name)?.kind ?? 'silent') === 'silent';
+  return onLostNode === true && isSilent && followsPod(data, writesOnlyToClaims === true);
+}
+
+function followsPod(data: DataRetention, writesOnlyToClaims: boolean): boolean {
+  if (data.kind === 'retained') return data.onHostPath !== true;
+  return data.kind === 'unknown' && data.viaClaimDeletion !== true && writesOnlyToClaims;
+}
+
+/**
  * True if the policy accepts a temporary loss of quorum. That never applies if the target's volume
  * would be lost, because the other members might not have its data.
  */
@@ -110,11 +125,13 @@ export function isOnlyVoter(context: RuleContext): boolean {
  */
 export function findLastCopyRisk({ situation, view, member }: RuleContext): LastCopyRisk | null {
   const { target, pods, answers, proof } = situation;
-  if (target.data.kind === 'retained' || view?.memberListState !== 'agreed' || answers === null) {
-    return null;
-  }
+  if (keepsData(situation) || view?.memberListState !== 'agreed' || answers === null) return null;
   const dataRecord = pods.find(({ name }) => name === target.name)?.dataRecord;
   const newerData = findNewerData({ pods: [target.name], dataRecord }, view, answers, proof);
   if (newerData !== null) return newerData;
   return view.hasCorruptAlarmWithoutMember === true && member?.learner === false ? CORRUPT_ALARM_WITHOUT_MEMBER : null;
+}
+
+function keepsData(situation: Situation): boolean {
+  return situation.target.data.kind === 'retained' || takesDataFromLostNode(situation);
 }

@@ -150,6 +150,11 @@ export interface TargetFacts {
   readonly data: DataRetention;
   /** True if etcd's container is down and mounts a PVC, and each of its writable mounts outlives the pod. */
   readonly keepsMounts?: boolean;
+  /**
+   * True if each container that may run etcd has writable mounts, and all of them are PVCs that outlive the pod.
+   * Checked only on a lost node, if the data's location is unknown.
+   */
+  readonly writesOnlyToClaims?: boolean;
   /** True if the pod is labelled as etcd, whether or not a guard selects it. */
   readonly hasEtcdLabel: boolean;
   /** Set if the pod object is known and nothing in it suggests etcd. */

@@ -205,6 +205,7 @@ function buildTarget(words: Words, name: string): Situation['target'] {
     downCause: getDownCause(words),
     ...(words.has('lostNode') && { onLostNode: true as const }),
     data: buildData(words),
+    writesOnlyToClaims: words.has('onlyClaims'),
     keepsMounts: words.has('keepsMounts'),
     hasEtcdLabel: words.has('looksLikeEtcd'),
     ...(words.has('owned') && { customOwner: CUSTOM_OWNER }),

@@ -82,6 +82,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   containersDown: "the target's node is Ready and its containers are not running",
   outOfService: 'the same, since its node is out of service',
   lostNode: "the target's Node is not Ready",
+  onlyClaims: 'each writable mount of the target is a PVC that outlives it',
   keepsMounts: 'the target mounts a PVC, and each of its writable mounts outlives it',
   hostPath: "the target's data is on a hostPath",
   emptyDir: "the target's data is on an emptyDir",

@@ -133,14 +133,14 @@ test('both implementations agree on a lost node', () => {
       for (const situation of listStages(scene)) {
         const real = toComparable(toCore(decide(situation)));
         const isFreed = real.kind === 'allow' && real.reason === 'KnownDown';
-        if (isFreed && situation.target.downCause === null) seen.add('freed');
+        if (isFreed && situation.target.downCause === null) seen.add(`freed with ${situation.target.data.kind} data`);
         if (real.kind === 'prove' && real.pods.length === 1) seen.add('read');
         expect(real).toEqual(toComparable(decideNaively(situation)));
       }
     }),
     { numRuns: 1_500 },
   );
-  expect(seen).toEqual(new Set(['freed', 'read']));
+  expect(seen).toEqual(new Set(['freed with retained data', 'freed with unknown data', 'read']));
 }, 600_000);
 
 test('both implementations agree on a lost node beside PVCs that have a deleted owner', () => {

@@ -329,10 +329,20 @@ interface After {
   readonly quorum: number;
 }
 
+/** Clause "A lost node": the member is unreachable there, and its data follows the pod. */
+function leavesNodeWithData(w: World): boolean {
+  const { onLostNode, data, writesOnlyToClaims } = w.s.target;
+  const follows = {
+    retained: !('onHostPath' in data),
+    unknown: writesOnlyToClaims === true && !isVolumeLost(w.s),
+    lost: false,
+  };
+  return onLostNode === true && isTargetSilent(w) && follows[data.kind];
+}
+
 function listPodsThatMayForget(w: World): readonly PodFacts[] {
   const atRisk = w.s.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined);
-  const { onLostNode, data } = w.s.target;
-  if (!onLostNode || !isTargetSilent(w) || data.kind !== 'retained' || data.onHostPath) return atRisk;
+  if (!leavesNodeWithData(w)) return atRisk;
   return atRisk.filter((pod) => !pod.isKeptFromCollector);
 }
 
@@ -435,12 +445,10 @@ function judgeKnownDown(w: World, id: Reading): Core | null {
 
 /** Clause "A lost node". */
 function judgeLostNode(w: World, id: Reading): Core | null {
-  const { target, proof, obstacle } = w.s;
+  const { proof, obstacle } = w.s;
   const naming = w.heard.filter(({ status }) => status.leader !== null).map(({ pod }) => pod);
   const conditions = [
-    target.onLostNode === true && isTargetSilent(w) && !w.guard.membersRunOnNodes,
-    target.data.kind === 'retained' && !('onHostPath' in target.data),
-    w.leader === null,
+leavesNodeWithData(w), !w.guard.membersRunOnNodes,    w.leader === null,
   ];
   if (conditions.includes(false)) return null;
   if (naming.length > 0 && proof === null) return obstacle === null ? { kind: 'prove', pods: naming } : null;
@@ -458,7 +466,7 @@ function isLeftByPause({ s, guard }: World): boolean {
 
 /** The last good copy: data that would be lost with the pod, and that the others can't be shown to have. */
 function isLastCopy(w: World, id: Reading): boolean {
-  if (w.s.target.data.kind === 'retained' || w.list === null) return false;
+  if (w.s.target.data.kind === 'retained' || leavesNodeWithData(w) || w.list === null) return false;
   if (id !== null && listVoters(w.list ?? []).includes(id) && hasUnnamedAlarm(w)) return true;
   return isAheadOfOthers(w, [w.s.target.name], getTargetPod(w.s).dataRecord);
 }
@@ -522,13 +530,10 @@ function judgeHungMember(w: World, id: Reading): Core | null {
 function judgeFounder(w: World): Core | null {
   const { s, guard } = w;
   const own = getStatus(w, s.target.name);
-  const isStranded = s.target.onLostNode === true && isTargetSilent(w);
-  const staysOnNode = guard.membersRunOnNodes === true || 'onHostPath' in s.target.data;
   const conditions = [
     guard.policy.quorum === 'Warn',
-    own !== null || (isStranded && !staysOnNode),
+    own === null ? leavesNodeWithData(w) && !guard.membersRunOnNodes : s.target.data.kind === 'retained',
     listAgreedLists(w.heard).length > 1 || (own !== null && w.list !== null && own.clusterId !== w.clusterId),
-    s.target.data.kind === 'retained',
     s.obstacle === null && s.handOff.kind === 'not-attempted',
   ];
   return conditions.includes(false) ? null : allow(s, 'Unverifiable', null, 'ifPossible');

@@ -165,6 +165,7 @@ const targetSketch = fc.record({
   ),
   downCause: weighted([14, null], [1, 'ContainersEnded' as const], [1, 'NodeOutOfService' as const]),
   keepsMounts: fc.boolean(),
+  writesOnlyToClaims: fc.boolean(),
   data: weighted(
     [4, { kind: 'retained' as const }],
     [1, { kind: 'retained' as const, onHostPath: true as const }],

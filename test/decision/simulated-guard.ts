@@ -66,6 +66,8 @@ export interface Surroundings {
   readonly onEmptyDirs?: true;
   /** Members keep their data on hostPaths. */
   readonly onHostPaths?: true;
+  /** Guards see the mounts of a pod, but not its data directory. Each pod also mounts a PVC. */
+  readonly hiddenDirectory?: true;
   /** Guards have never seen a quorum, and begin without a way to any member. */
   readonly neverSawQuorum?: true;
   /** Guards have `quorum: Warn`, and know whether their cluster has one voter. */
@@ -278,6 +280,17 @@ export class SimulatedGuard {
     );
   }
 
+  #dataFacts(): Pick<Situation['target'], 'data' | 'keepsMounts' | 'writesOnlyToClaims'> {
+    const { onEmptyDirs, onHostPaths, hiddenDirectory } = this.#world.surroundings;
+    const seesEmptyDir = onEmptyDirs === true && this.#world.design.data;
+    if (hiddenDirectory) {
+      const data = { kind: 'unknown', why: 'a script sets it' } as const;
+      return { data, keepsMounts: !seesEmptyDir, writesOnlyToClaims: !seesEmptyDir && !onHostPaths };
+    }
+    if (seesEmptyDir) return { data: { kind: 'lost', where: 'on an emptyDir' } };
+    return { data: { kind: 'retained', ...(onHostPaths && { onHostPath: true }) } };
+  }
+
   #targetFacts(target: Member): Situation['target'] {
     return {
       namespace: 'default',
@@ -289,10 +302,7 @@ export class SimulatedGuard {
       finished: false,
       breakGlass: null,
       downCause: this.#world.containersDown.has(target.pod) ? 'ContainersEnded' : null,
-      data:
-        this.#world.surroundings.onEmptyDirs && this.#world.design.data
-          ? { kind: 'lost', where: 'on an emptyDir' }
-          : { kind: 'retained', ...(this.#world.surroundings.onHostPaths && { onHostPath: true }) },
+      ...this.#dataFacts(),
       hasEtcdLabel: true,
       ...(this.#world.onLostNodes.has(target.uid) && { onLostNode: true }),
       ...(this.#world.nowMs < this.#world.atZeroUntilMs && { shutDown: true }),

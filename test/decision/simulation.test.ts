@@ -104,6 +104,8 @@ test.each([
   ['on PVCs', {}, true],
   ['on hostPaths', { onHostPaths: true }, false],
   ['on emptyDirs', { onEmptyDirs: true }, false],
+  ['in a hidden directory on PVCs', { hiddenDirectory: true }, true],
+  ['in a hidden directory on hostPaths', { hiddenDirectory: true, onHostPaths: true }, false],
 ] as const)(
   'beside a second cluster, a pod leaves a lost node only if its data moves with it: %s',
   (_, data, areMoved) => {
@@ -134,6 +136,8 @@ test.each(['Allow', 'Deny'] as const)(
 test.each([
   ['on PVCs', {}, true],
   ['on emptyDirs', { onEmptyDirs: true }, false],
+  ['in a hidden directory on PVCs', { hiddenDirectory: true }, true],
+  ['in a hidden directory on emptyDirs', { hiddenDirectory: true, onEmptyDirs: true }, false],
 ] as const)(
   'pods leave a lost node only while etcd is not known to run, with data %s',
   (_, data, areFreed) => {

@@ -151,11 +151,16 @@ describe.concurrent('etcd without a quorum', { timeout: 240_000 }, () => {
     await waitUntilReplaced(lost[0]);
   });
 
-  test.for(twins)('heals when two nodes report NotReady and then die, %s', async ([, guard], context) => {
-    const { db, survivor, lost, waitUntilReplaced } = await startEtcd(context, { guard });
+  const byProgram = buildSpec({ command: ['sh', '-c', 'exec etcd --data-dir "$(find-data)"'], volumeMounts: [data] }, []);
+
+  test.for<readonly [string, Partial<StatefulEtcdOptions>]>([
+    ...twins.map(([twin, guard]) => [twin, { guard }] as const),
+    ['with an unknown data directory', { spec: byProgram }],
+  ])('heals when two nodes report NotReady and then die, %s', async ([, options], context) => {
+    const { db, survivor, lost, waitUntilReplaced } = await startEtcd(context, options);
     await loseNodes(db, lost, 'after NotReady');
     expect((await db.listPods()).map((pod) => getReadiness(pod))).toEqual(['True', 'True', 'True']);
-    if (guard !== null) {
+    if (options.guard !== null) {
       await expectDenied('pod', survivor);
       await expectDenied('pvc', getClaimName(lost[0]));
     }

@@ -133,6 +133,18 @@ test.each<ReviewScene>([
     cacheLags,
     guard({ spec: { policy: null } }),
   ],
+  [
+    'lost pod with a hidden directory and a Terminating PVC',
+    'QuorumLost',
+    deletePod('etcd-2'),
+    install({ accident: 'lostNode', source: 'secret', claim: 'terminating' }),
+  ],
+  [
+    'lost pod whose directory by envFrom misses its PVC',
+    'QuorumLost',
+    deletePod('etcd-2'),
+    install({ accident: 'lostNode', source: 'envFrom', data: 'container', spare: true }),
+  ],
   ['lost pod beside protected PVCs of a deleted owner', 'allowed', deletePod('etcd-2'), ...oneLost],
   [
     'pod whose backup sidecar has crashed',

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { explainQuorum } from '../../src/cli/check/check.ts';
 import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.ts';
-import { parsePod, type EnvVar } from '../../src/objects/pod.ts';
+import { parsePod, type Container, type EnvVar } from '../../src/objects/pod.ts';
 import { buildDeletion, reviewPod } from '../kubernetes/guards/reviewing.ts';
 import {
   bringOthersBack,
@@ -72,9 +72,19 @@ function isPlainDirectoryHidden(it: Installation): boolean {
   return areOptionsHidden(it) || (['envFrom', 'prefix'].includes(it.source) && it.password === 'last');
 }
 
+/** True if etcd's container has writable mounts, and all of them are PVCs. */
+function mountsOnlyClaims(it: Installation): boolean {
+  return !mountsTmp(it) && (it.data === 'pvc' || (it.data === 'container' && mountsSpare(it)));
+}
+
+/** The data that docs/dev/decision.md gives up on a lost node: a hidden option has put it in the container. */
+function isGivenUp(it: Installation): boolean {
+  return it.data === 'container' && isDirectoryHidden(it) && mountsOnlyClaims(it);
+}
+
 /** The cases in which the API objects can't tell, by their names in docs/dev/decision.md. */
 const UNTOLD: Readonly<Record<string, (it: Installation) => boolean>> = {
-  'hidden directory, lost node': (it) => isDirectoryHidden(it) && it.accident === 'lostNode',
+  'hidden directory, lost node': (it) => isDirectoryHidden(it) && it.accident === 'lostNode' && !mountsOnlyClaims(it),
   'hidden directory, other mounts': (it) =>
     isDirectoryHidden(it) && (mountsTmp(it) || !(it.data === 'pvc' || mountsSpare(it))),
   'hidden container': (it) => areOptionsHidden(it) && it.portOn !== 'etcd' && (it.proxy !== null || it.backup),
@@ -82,7 +92,7 @@ const UNTOLD: Readonly<Record<string, (it: Installation) => boolean>> = {
     it.portOn === 'proxy' && it.proxy !== null && (isDirectoryHidden(it) || it.source === 'file'),
 };
 
-/** Returns `allowed`, `kept`, `either`, the name of an untold case, or what is wrong. */
+/** Returns `allowed`, `kept`, `either`, `given up`, the name of an untold case, or what is wrong. */
 async function judge(it: Installation): Promise<string> {
   const { kind, message } = await deleteTarget(it);
   if (it.accident === 'sidecarsCrash') return kind === 'deny' ? 'kept' : 'WRONG: allowed although etcd runs';
@@ -94,6 +104,7 @@ async function judge(it: Installation): Promise<string> {
 async function judgeData(it: Installation, kind: string, message: string): Promise<string> {
   // A container that has ended has lost its own files already.
   if ((it.data === 'container' && it.accident !== 'lostNode') || isMisleading(it)) return 'either';
+  if (kind === 'allow' && isGivenUp(it)) return 'given up';
   if (!outlivesPod(it)) return kind === 'deny' ? 'kept' : 'WRONG: allowed although its data goes with it';
   return kind === 'allow' ? 'allowed' : judgeRefusal(it, message);
 }
@@ -142,7 +153,7 @@ test('a pod that may leave a lost node without a quorum may also leave it once t
 
 test('each case in which the objects cannot tell has an example', async () => {
   const examples: readonly Partial<Installation>[] = [
-    { source: 'secret', accident: 'lostNode' },
+    { source: 'secret', accident: 'lostNode', data: 'nfs', spare: true },
     { source: 'secret', tmp: true },
     { source: 'secret', portOn: null, proxy: 'container' },
     { source: 'file', portOn: 'proxy', proxy: 'container' },
@@ -158,7 +169,7 @@ test('docs/dev/decision.md lists the cases in which the objects cannot tell', ()
 const BY_ENV_FROM = { source: 'envFrom', tmp: true } as const;
 const ORPHANED = { claim: 'ofDeletedSet', accident: 'lostNode' } as const;
 const BY_BACKUP = { source: 'launcher', image: 'example.com/etcd:latest', backup: true, accident: 'lostNode' } as const;
-const BY_SCRIPT = { source: 'scriptFile', decoy: 'spare', accident: 'lostNode' } as const;
+const BY_SCRIPT = { source: 'scriptFile', decoy: 'spare', tmp: true, accident: 'lostNode' } as const;
 const startBy = (script: string) => edit('ConfigMap', 'options', { data: { 'start.sh': script } });
 const BY_WORKING_DIR = { source: 'computedFile', workingDir: true, tmp: true } as const;
 const RESTORING = 'etcd --data-dir=/tmp/etcd || etcdutl snapshot restore db --data-dir=/data/etcd';
@@ -257,20 +268,64 @@ describe.each(['pod', 'ConfigMap'] as const)('with a start script in the %s', (p
   });
 });
 
+function editEtcd(fields: Partial<Container>, ...sidecars: readonly Container[]): Step {
+  return (world) => {
+    const [etcd] = parsePod(world.api.at('Pod', getTarget(PLAIN))).spec?.containers ?? [];
+    edit('Pod', getTarget(PLAIN), { spec: { containers: [{ ...etcd, ...fields }, ...sidecars] } })(world);
+  };
+}
+
+describe('on a lost node, with an unknown directory', () => {
+  const HIDDEN = { ...PLAIN, source: 'secret', accident: 'lostNode' } as const;
+  const run = (script: string) => editEtcd({ command: ['sh', '-c', script] });
+  const mount = (name: string, readOnly = false) => ({ name, mountPath: `/${name}`, readOnly });
+  const addLookAlike = (volume: string) => editEtcd({}, { name: 'etcd-wrapper', volumeMounts: [mount(volume)] });
+  const deleteSpare = edit(PVC, 'spare', { metadata: { deletionTimestamp: '2026-03-04T05:06:07Z' } });
+
+  test.each<[string, Partial<Installation>, ...Step[]]>([
+    ['a program prints the directory', {}, run('exec etcd --data-dir "$(find-data)"')],
+    ['a Secret sets its variable', {}, run('exec etcd --data-dir "$DIR"')],
+    ['its config file is in a Secret', { source: 'secretFile' }],
+    ['it has two PVCs', { spare: true }],
+    ['its emptyDir is read-only', {}, editEtcd({ volumeMounts: [mount('data'), mount('tmp', true)] })],
+    ['only a proxy has an emptyDir', { proxy: 'container' }],
+    ['another container that may run etcd has only a PVC', {}, addLookAlike('spare')],
+    ['its PVC has a deleted owner, but is protected', { claim: 'ofDeletedSet' }],
+  ])('a pod can be deleted if %s', async (_, traits, ...steps) => {
+    expect(await deleteTarget({ ...HIDDEN, ...traits }, ...steps)).toMatchObject({ kind: 'allow', reason: 'KnownDown' });
+  });
+
+  test.each<[string, Partial<Installation>, ...Step[]]>([
+    ['it can write to an emptyDir', { tmp: true }],
+    ['it can write to a hostPath', { data: 'hostPath', spare: true }],
+    ['its PVC is read-only', {}, editEtcd({ volumeMounts: [mount('data', true)] })],
+    ['its PVC is being deleted', { claim: 'terminating' }],
+    ['its second PVC is being deleted', { spare: true }, deleteSpare],
+    ['its PVC has a deleted owner', { claim: 'ofDeletedSet', protection: 'off' }],
+    ['the known part of the directory misses the PVC', {}, run('exec etcd --data-dir "/elsewhere/$DIR"')],
+    ['its WAL misses the PVC', { source: 'launcher' }, editEtcd({ args: ['--wal-dir=/wal'] })],
+    ['another container that may run etcd has an emptyDir', {}, addLookAlike('tmp')],
+    ['the PVC of such a container is being deleted', {}, addLookAlike('spare'), deleteSpare],
+  ])('a pod stays if %s', async (_, traits, ...steps) => {
+    expect(await deleteTarget({ ...HIDDEN, ...traits }, ...steps)).toMatchObject({ kind: 'deny', reason: 'QuorumLost' });
+  });
+
+  test('data in the container is given up, unless the pod shows that it is there', async () => {
+    const it = { ...HIDDEN, data: 'container', spare: true } as const;
+    expect(await judge(it)).toBe('given up');
+    expect(await judge({ ...it, source: 'flags' })).toBe('kept');
+  });
+});
+
 test('a denial for an unknown directory on a lost node names the taint after which the pod can be deleted', async () => {
-  const it = { ...PLAIN, source: 'script', variable: 'secret', accident: 'lostNode' } as const;
+  const it = { ...PLAIN, source: 'script', variable: 'secret', data: 'nfs', accident: 'lostNode' } as const;
   expect((await deleteTarget(it)).message).toContain('kubectl taint node struck node.kubernetes.io/out-of-service');
   expect(await deleteTarget({ ...it, accident: 'outOfService' })).toMatchObject({ kind: 'allow' });
 });
 
 /** As in Bitnami's chart: variables name the directory, and etcd can also write to an emptyDir. */
 const DIAGNOSTIC = { ...PLAIN, accident: 'idle', source: 'env', tmp: true } as const;
-const runCommand =
-  (...command: readonly string[]): Step =>
-  (world) => {
-    const [etcd] = parsePod(world.api.at('Pod', getTarget(PLAIN))).spec?.containers ?? [];
-    edit('Pod', getTarget(PLAIN), { spec: { containers: [{ ...etcd, command }] } })(world);
-  };
+const runCommand = (...command: readonly string[]) => editEtcd({ command });
 const startByHand =
   (...pods: readonly string[]): Step =>
   ({ etcd }) =>

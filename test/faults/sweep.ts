@@ -36,6 +36,8 @@ const EXCEPTIONS: readonly RegExp[] = [
   /^dead pod .*: replace etcdguards .*: allowed without \+/,
   // "A container that is down": a ConfigMap that may not be read can hide that the WAL is elsewhere.
   /WAL by (envFrom|a computed config file): get configmaps is forbidden: allowed$/,
+  // "A lost node": such a ConfigMap hides the directory, so the mounts decide.
+  /by envFrom misses its PVC: get configmaps is forbidden: allowed$/,
   // A PVC that can't be read may exist. If it does not, the garbage collector takes it off the owners.
   /^a deleted PVC: get persistentvolumeclaims .*: \+owner/,
 ];

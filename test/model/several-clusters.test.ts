@@ -20,7 +20,7 @@ test.each<Setup['data']>([
   { kind: 'unknown', why: 'a script may set it' },
   { kind: 'lost', where: 'on a deleted PVC', viaClaimDeletion: true },
 ])('under quorum: Warn, no pod is deleted unverified if its data is %j', (data) => {
-  const model = severalClusters({ quorum: 'Warn', data }, (reason) => reason === 'Unverifiable');
+  const model = severalClusters({ quorum: 'Warn', data, writesOnlyToClaims: true }, (reason) => reason === 'Unverifiable');
   expect(explore(model, LIMIT).counterexample).toBeNull();
 });
 
@@ -30,8 +30,13 @@ function isAllowedBesideTwoClusters(reason: string | null, state: State): boolea
   return reason !== null && state.filter((pod) => pod === 'responds').length === 2;
 }
 
-test('under quorum: Warn, a pod with a PVC can always leave a lost node', () => {
-  const model = severalClusters(STRANDED, (reason) => reason === null);
+const HIDDEN = { data: { kind: 'unknown', why: 'a script may set it' }, writesOnlyToClaims: true } as const;
+
+test.each<[string, Partial<Setup>]>([
+  ['its data is on a PVC', {}],
+  ['its directory is unknown, and it writes only to PVCs', HIDDEN],
+])('under quorum: Warn, a pod can always leave a lost node if %s', (_, setup) => {
+  const model = severalClusters({ ...STRANDED, ...setup }, (reason) => reason === null);
   expect(explore(model, LIMIT)).toMatchObject({ counterexample: null, states: 64 });
 });
 
@@ -39,6 +44,9 @@ test.each<[string, Partial<Setup>]>([
   ['its data is on a hostPath', { data: { kind: 'retained', onHostPath: true } }],
   ['its data is on an emptyDir', { data: { kind: 'lost', where: 'on an emptyDir' } }],
   ['the place of its data is unknown', { data: { kind: 'unknown', why: 'a script may set it' } }],
+  ['its directory misses its PVCs', { ...HIDDEN, data: { kind: 'lost', where: 'in its container' } }],
+  ['its PVC may be deleted', { ...HIDDEN, data: { ...HIDDEN.data, viaClaimDeletion: true } }],
+  ['it writes only to PVCs, but its node is Ready', { ...HIDDEN, targets: 'unreachable' }],
   ['it is a stand-in', { areStandIns: true }],
   ['its node is Ready', { targets: 'unreachable' }],
   ['the policy is quorum: Enforce', { quorum: 'Enforce' }],

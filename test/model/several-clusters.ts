@@ -13,6 +13,7 @@ import type { Model } from './explore.ts';
 export interface Setup {
   readonly quorum: Policy['quorum'];
   readonly data: DataRetention;
+  readonly writesOnlyToClaims?: true;
   /** Each pod is a cluster of one. */
   readonly areAllAlone?: true;
   readonly areStandIns?: true;
@@ -58,14 +59,14 @@ function toProof(answer: Answer): ProofAnswer {
 
 /** Returns the reason for which the pod may be deleted, or null if it may not. */
 function findAllowReason(state: State, target: number, setup: Setup): string | null {
-  const { quorum, data, areStandIns } = setup;
+  const { quorum, data, areStandIns, writesOnlyToClaims = false } = setup;
   const ordinals = [...state.keys()].filter((ordinal) => state[ordinal] !== 'gone');
   const answers = new Map(ordinals.map((ordinal) => [getName(ordinal), buildAnswer(state, ordinal, setup)]));
   const policy = { leader: 'Deny', handOff: [], quorum, unknown: 'Deny', maxRaftLag: 1000 } as const;
   const situation: Situation = {
     nowMs: 0,
     request: { operation: 'delete', dryRun: false, user: { name: 'jane', groups: [] }, preconditionUid: null },
-    target: { ...buildFactsFromName('default', getName(target)), data, onLostNode: state[target] === 'onLostNode' },
+    target: { ...buildFactsFromName('default', getName(target)), data, writesOnlyToClaims, onLostNode: state[target] === 'onLostNode' },
     guards: [{ namespace: 'default', name: 'etcd', policy, ...(areStandIns && { membersRunOnNodes: true }) }],
     pods: ordinals
       .map(getName)

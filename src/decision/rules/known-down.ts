@@ -40,7 +40,7 @@ export const lostNodeRule: Rule = {
   id: 'lost-node',
   reason: 'KnownDown',
   description:
-    'its Node is not Ready, and its member is unreachable; no member names a leader, and its data outlives it, other than on a hostPath',
+    'its Node is not Ready, and its member is unreachable; no member names a leader, and its data outlives it, other than on a hostPath (in an unknown place: all its writable mounts are PVCs that do)',
   applies: (context) => {
     if (context.situation.target.onLostNode !== true) return false;
     const stallCheck = isSilentOnLostNode(context) ? buildStallCheck(context) : null;

@@ -6,6 +6,7 @@ import { listDataMounts } from './data-retention.ts';
 import { readOwnerLifecycle } from './stateful-set-lifecycle.ts';
 import {
   ApiError,
+  orApiError,
   type KubernetesObject,
   type Resource,
   type Stored,
@@ -140,6 +141,19 @@ export async function readClaimStates(
     }
   });
   return new Map(await Promise.all(entries));
+}
+
+/** True if the claim outlives the pod. Unlike in `readClaimStates`, a missing permission gives false. */
+export async function isClaimKnownToOutlivePod(
+  name: string,
+  pod: PodSnapshot,
+  { api, remainingMs }: { readonly api: ApiGetter; readonly remainingMs: TimeBudget },
+  isOrphanKept: (claim: KubernetesObject) => boolean,
+): Promise<boolean> {
+  const claim = await orApiError(api.get(claimsIn(pod.namespace), name, remainingMs()));
+  if (claim === null || claim instanceof ApiError) return false;
+  const reason = await orApiError(readClaimLossReason(claim, pod, api, remainingMs));
+  return reason === null || (reason === 'OwnerDeleted' && isOrphanKept(claim));
 }
 
 /** Returns why a claim will not outlive its pod, or null if it will. */

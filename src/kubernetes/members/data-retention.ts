@@ -48,14 +48,42 @@ export function getVerifiedDataRetention(pod: PodSnapshot, memberPort: number): 
 
 /** True if each container that may run etcd is down, and can write to a PVC and to no volume that goes with the pod. */
 export function keepsMounts(pod: PodSnapshot, memberPort: number, isDown: (container: string) => boolean): boolean {
-  // What is down may be only a proxy that declares the port, while etcd runs beside it.
-  const lookAlikes = pod.containers.filter(({ looksLikeEtcd }) => looksLikeEtcd);
-  return [...getEtcdContainers(pod, memberPort), ...lookAlikes].every((container) => {
+  return listEtcdAndLookAlikes(pod, memberPort).every((container) => {
     if (getContainerDataRetention(container, pod.containers).kind === 'retained') return true;
     const volumes = container.mounts.filter(({ readOnly }) => !readOnly).map(({ volume }) => volume);
     const hasClaim = volumes.some(({ definition }) => definition.persistentVolumeClaim !== undefined);
     return isDown(container.name) && hasClaim && volumes.every(({ outlivesPod }) => outlivesPod === true);
   });
+}
+
+/**
+ * Returns the names of the PVCs that etcd can write to. Returns null if a container that may run etcd has no such PVC,
+ * has any other writable mount, or names a directory that is deleted with the pod.
+ */
+export function findWritableClaims(pod: PodSnapshot, memberPort: number): readonly string[] | null {
+  const names = new Set<string>();
+  for (const container of listEtcdAndLookAlikes(pod, memberPort)) {
+    const writable = container.mounts.filter(({ readOnly }) => !readOnly);
+    const claims = writable.flatMap(({ volume }) => volume.definition.persistentVolumeClaim?.claimName ?? []);
+    if (claims.length === 0 || claims.length < writable.length || namesEphemeralDirectory(container)) return null;
+    for (const claim of claims) names.add(claim);
+  }
+  return names.size === 0 ? null : [...names];
+}
+
+/** One of the two directories may be known although the other is not. */
+function namesEphemeralDirectory({ etcd, mounts }: ContainerSnapshot): boolean {
+  if (etcd.configFile !== null) return false;
+  const snapDir = etcd.dataDir && `${etcd.dataDir}/member/snap`;
+  return [snapDir, etcd.walDir].some((directory) => {
+    const path = directory === null ? null : toAbsolutePath(directory, etcd.workingDir);
+    return path !== null && getPathDataRetention(path, mounts).kind === 'lost';
+  });
+}
+
+/** The container that declares the port may be only a proxy, while etcd runs in another one. */
+function listEtcdAndLookAlikes(pod: PodSnapshot, memberPort: number): readonly ContainerSnapshot[] {
+  return [...getEtcdContainers(pod, memberPort), ...pod.containers.filter(({ looksLikeEtcd }) => looksLikeEtcd)];
 }
 
 /**

@@ -1,26 +1,20 @@
 import type { DownCause, TargetFacts } from '../../decision/situation.ts';
 import type { Node } from '../../objects/kinds.ts';
-import type { TimeBudget } from '../../webhook/admission/deadline.ts';
-import type { ApiGetter, KubernetesObject } from '../api/api.ts';
-import { configMapsIn, NODES } from '../api/resources.ts';
-import { isKeptFromCollector } from '../guards/deletion-protection.ts';
+import { NODES } from '../api/resources.ts';
 import type { LoadedGuard } from '../guards/resource-ledger.ts';
-import { readExactDataRetention } from './data-loss.ts';
 import { keepsMounts } from './data-retention.ts';
 import {
   areContainersDown,
-  getMemberPort,
   isContainerDown,
   isNodeReady,
   isOutOfService,
   isUnready,
   type LivePod,
 } from './live-pod.ts';
-import { readStartOptions } from './start-options.ts';
+import { readRecoveryData, type Reads } from './recovery-data.ts';
 
 /** What a pod's status and its Node together say about its member. */
-type NodeFacts = Partial<Pick<TargetFacts, 'downCause' | 'onLostNode' | 'isNodeUnread' | 'keepsMounts' | 'data'>>;
-type Reads = { readonly api: ApiGetter; readonly remainingMs: TimeBudget };
+type NodeFacts = Partial<Pick<TargetFacts, 'downCause' | 'onLostNode' | 'isNodeUnread' | 'keepsMounts' | 'writesOnlyToClaims' | 'data'>>;
 
 /** Long enough for a slow API server, and short enough to leave time for asking etcd. */
 const NODE_TIMEOUT_MS = 3_000;
@@ -36,16 +30,11 @@ export async function readNodeFacts(pod: LivePod, guard: LoadedGuard | null, rea
   return { downCause: null, onLostNode, ...(guard && mayBeDown && (await readDownFacts(pod, node, guard, reads))) };
 }
 
-async function readDownFacts(written: LivePod, node: Node, { guard, object }: LoadedGuard, reads: Reads) {
-  const [{ spec, namespace }, { api, remainingMs }] = [guard, reads];
-  const port = getMemberPort(spec, written);
-  const pod = await readStartOptions(written, port, (name) => api.get(configMapsIn(namespace), name, remainingMs()));
+async function readDownFacts(written: LivePod, node: Node, guard: LoadedGuard, reads: Reads): Promise<NodeFacts> {
+  const { pod, port, data, writesOnlyToClaims } = await readRecoveryData(written, guard, reads);
   const isOff = isOutOfService(node);
   const isDown = isOff || (areContainersDown(pod, port) && isNodeReady(node));
-  if (!isDown && !isUnready(node)) return {};
-  const isKept = (claim: KubernetesObject) => isKeptFromCollector(claim, object, spec);
-  const data = await readExactDataRetention({ pod, spec }, api, remainingMs, isKept);
-  if (!isDown) return { data };
+  if (!isDown) return isUnready(node) ? { data, writesOnlyToClaims } : {};
   const downCause: DownCause = isOff ? 'NodeOutOfService' : 'ContainersEnded';
   return { data, downCause, keepsMounts: keepsMounts(pod, port, (name) => isOff || isContainerDown(pod, name)) };
 }
