@@ -76,6 +76,8 @@ export interface StatefulSetState extends OrdinalRange {
    * pod until the outdated pods are gone.
    */
   readonly isRecreating?: true;
+  /** Set if the StatefulSet creates each pod only once the previous one is Ready. */
+  readonly isOrderedReady?: true;
   /** The pods that were made from an earlier template. */
   readonly outdatedPods?: readonly string[];
   /** When a deleted pod comes back with the current template. Absent if it may not. */
@@ -98,8 +100,8 @@ export interface Guard {
   /** Set if the status shows that all voters were healthy within the last two minutes. Used only in messages. */
   readonly wasJustHealthy?: true;
   /**
-   * The StatefulSets that own the pods. Looked up only while a pod is terminating or stopped, or a member has no pod.
-   * Used only in messages.
+   * The StatefulSets that own the pods. Looked up only while a pod is terminating or stopped, a member has no pod,
+   * or no quorum answers. Used only in messages.
    */
   readonly statefulSets?: readonly StatefulSetState[];
   /** Set if the EtcdGuard lists its pods by address instead of using a selector. */

@@ -1,5 +1,6 @@
 import { describeSeveralClusters, describeVolumesOfAnotherCluster } from '../decision/messages/several-clusters.ts';
 import { hasVotersWithoutPod, MAY_RUN_ELSEWHERE } from '../decision/messages/out-of-reach.ts';
+import { describeMissingPods } from '../decision/messages/missing-pods.ts';
 import { findSecretsAdvice } from '../decision/messages/rejected-credentials.ts';
 import { compareNames } from '../text/compare-names.ts';
 import {
@@ -9,7 +10,7 @@ import {
   type ClusterView,
   type MemberView,
 } from '../decision/cluster-view.ts';
-import type { Answer, Guard, PodFacts } from '../decision/situation.ts';
+import type { Answer, Guard, PodFacts, StatefulSetState } from '../decision/situation.ts';
 import { describeMissingMemberList } from '../decision/messages/format.ts';
 import {
   buildFalseCondition,
@@ -30,6 +31,8 @@ import { describeCause, summarizeHealthProblem } from '../decision/messages/caus
 export interface RoundResult {
   readonly view: ClusterView;
   readonly answers: ReadonlyMap<string, Answer>;
+  /** The StatefulSets that own the pods. Read only if no quorum answers. */
+  readonly statefulSets?: readonly StatefulSetState[];
 }
 
 /** Makes the optional fields of a CRD type required, with null for an unknown value. */
@@ -354,9 +357,15 @@ function buildReachableCondition(cluster: ObservedCluster): ConditionState {
   if (cluster.pods.length === 0) {
     return buildFalseCondition('NoPodSelected', describeNoPodSelected(cluster.selector ?? null));
   }
-  const causes = [...describeFailedAnswers(cluster), ...(hasVotersWithoutPod(cluster) ? [MAY_RUN_ELSEWHERE] : [])];
+  const causes = [...describeFailedAnswers(cluster), ...describeVotersWithoutPod(cluster)];
   const advice = findSecretsAdvice(cluster.guard, cluster.answers) ?? [];
   return buildFalseCondition('NoAgreedMemberList', [noListMessage, ...causes].concat(advice).join('; '));
+}
+
+function describeVotersWithoutPod(cluster: ObservedCluster): readonly string[] {
+  const missingPods = describeMissingPods(cluster.statefulSets ?? [], cluster.pods);
+  if (missingPods !== null) return [missingPods];
+  return hasVotersWithoutPod(cluster) ? [MAY_RUN_ELSEWHERE] : [];
 }
 
 function describeFailedAnswers({ pods, answers }: ObservedCluster): readonly string[] {

@@ -40,6 +40,8 @@ export interface GuardSnapshot {
   readonly accepted: AcceptedCondition;
   /** Builds the status from etcd's answers (null if etcd was not asked). `now` is RFC 3339. */
   readonly buildStatus: (roundResult: RoundResult | null, now: string) => ClusterStatus;
+  /** Reads whether an unknown data directory would block a recovery. Absent for guards from files. */
+  readonly readUnknownDirectoryNote?: () => Promise<string | null>;
 }
 
 /** The verdict that deleting or evicting a pod would get. */
@@ -65,7 +67,7 @@ export interface PodVerdict extends BriefVerdict {
 }
 
 /** A guard and its cluster at one moment. The CLI and the status page are rendered from this. */
-export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'buildStatus'> {
+export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'buildStatus' | 'readUnknownDirectoryNote'> {
   readonly guard: Guard;
   /** Why etcd-guard could not query the members, or null if it did. */
   readonly failure: string | null;
@@ -74,6 +76,7 @@ export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'b
   readonly view: ClusterView | null;
   readonly answers: ReadonlyMap<string, Answer>;
   readonly pods: readonly PodVerdict[];
+  readonly statefulSets?: RoundResult['statefulSets'];
 }
 
 /**
@@ -82,7 +85,7 @@ export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'b
  * waited for it.
  */
 export async function observe(snapshot: GuardSnapshot, dryRunOptions: DryRunOptions): Promise<Observation> {
-  const { cluster, buildStatus, pods: selectedPods, ...rest } = snapshot;
+  const { cluster, buildStatus, pods: selectedPods, readUnknownDirectoryNote: _, ...rest } = snapshot;
   const [roundResult, pods] = await Promise.all([
     cluster.failure === undefined ? askMembers(cluster, dryRunOptions.timeoutMs) : null,
     Promise.all(selectedPods.map((pod) => dryRunVerdicts(pod, snapshot, dryRunOptions))),
@@ -95,6 +98,7 @@ export async function observe(snapshot: GuardSnapshot, dryRunOptions: DryRunOpti
     view: roundResult?.view ?? null,
     answers: roundResult?.answers ?? new Map(),
     pods,
+    statefulSets: roundResult?.statefulSets,
   };
 }
 
@@ -110,8 +114,10 @@ export async function askMembers(
   // If the StatefulSet's replicas can't be read, keep expecting the former number of voters. Only the status stores
   // that number, so one failed read must not erase it.
   const view = await readCurrentView(cluster, answers, memberTimeoutMs, cluster.formerVoters?.count);
+  const statefulSets = view.memberListState === 'no-quorum' && (await cluster.readStatefulSets?.(memberTimeoutMs));
   return {
     answers,
+    ...(statefulSets && { statefulSets }),
     view: await checkByReadsIfInDoubt(cluster, { answers, view }, memberTimeoutMs),
   };
 }

@@ -14,7 +14,7 @@ import {
   type Stored,
 } from '../kubernetes/api/api.ts';
 import { NODES } from '../kubernetes/api/resources.ts';
-import { getDataRetention, isDataCertainlyEphemeral } from '../kubernetes/members/data-retention.ts';
+import { findFlagMissingClaim, getDataRetention, isDataCertainlyEphemeral } from '../kubernetes/members/data-retention.ts';
 import { isNodeReady, type LivePod } from '../kubernetes/members/live-pod.ts';
 import type { Node } from '../objects/kinds.ts';
 import { hasController, type PodSnapshot } from '../pods/pod.ts';
@@ -45,11 +45,19 @@ interface NodeSummary {
 
 /** Returns the sentence about members whose data goes with their pods, or null if none is known. */
 export function describeEphemeralData({ pods }: Placement, voters: number): string | null {
-  const names = pods.flatMap(({ pod, port }) => (isDataCertainlyEphemeral(pod, port) ? [pod.name] : []));
+  const ephemeral = pods.filter(({ pod, port }) => isDataCertainlyEphemeral(pod, port));
+  const names = ephemeral.map(({ pod }) => pod.name);
   if (names.length === 0) return voters === 1 && pods[0] ? describeDataLeftBehind(pods[0]) : null;
   const consequence =
     voters === 1 ? "a drain of its node deletes all of etcd's data" : 'each drain or deletion empties a member';
-  return `the data of ${formatNames(names)} is on no volume that outlives its pod, so ${consequence}: save a snapshot, then move the data to a PersistentVolumeClaim`;
+  return `the data of ${formatNames(names)} is on no volume that outlives its pod, so ${consequence}: ${adviseOnEphemeralData(ephemeral)}`;
+}
+
+function adviseOnEphemeralData(pods: readonly MemberPod[]): string {
+  const [flag] = pods.flatMap(({ pod, port }) => findFlagMissingClaim(pod, port) ?? []);
+  return flag === undefined
+    ? 'save a snapshot, then move the data to a PersistentVolumeClaim'
+    : `${flag} misses the mounted PVC. Save a snapshot before you correct it, because each member then starts empty`;
 }
 
 function describeDataLeftBehind({ pod, port }: MemberPod): string | null {

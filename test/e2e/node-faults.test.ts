@@ -203,6 +203,20 @@ describe.concurrent('etcd without a quorum', { timeout: 240_000 }, () => {
     }
   });
 
+  test('is said to lack pods when OrderedReady waits for a first pod that needs a quorum', async (context) => {
+    const guard = { policy: { shutdown: 'Allow' } };
+    const { db, name, pods } = await startEtcd(context, { guard, podManagementPolicy: 'OrderedReady' });
+    await api.kubectl('scale', 'statefulset', name, '--replicas=0');
+    await until('no pod is left', async () => (await db.listPods()).length === 0, WAIT);
+    await api.kubectl('scale', 'statefulset', name, '--replicas=3');
+    await until('the first pod has a node', async () => (await db.listPods())[0]?.spec?.['nodeName'], WAIT);
+    const cause = /pods are missing: .* has only 1 of its 3 pods.*podManagementPolicy/;
+    const isReported = async () => cause.test(JSON.stringify(await api.admin.get(`${GUARDS}/${name}`)));
+    await until('the status says that pods are missing', isReported, WAIT);
+    expect(await expectDenied('pod', pods[0])).toMatch(cause);
+    expect(await expectDenied('pvc', getClaimName(pods[0]))).toMatch(cause);
+  });
+
   const byScript = buildSpec(
     { command: ['/script/start.sh'], volumeMounts: [data, { name: 'script', mountPath: '/script' }] },
     [{ name: 'script', configMap: { name: 'script' } }],

@@ -1,4 +1,6 @@
 import type { Reason } from '../../decision/situation.ts';
+import { describeMissingPods } from '../../decision/messages/missing-pods.ts';
+import { toSentence } from '../../text/sentence.ts';
 import { hasVotersWithoutPod, MAY_RUN_ELSEWHERE } from '../../decision/messages/out-of-reach.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { formatStatusColumns } from '../../status/cluster-status.ts';
@@ -128,11 +130,19 @@ function getMode({ status }: Observation): Mode {
 
 const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Unverifiable', 'AmbiguousGuard']);
 
-function listNotes({ protectionGap, status, answers, pods }: Observation): readonly string[] {
+function describeVotersWithoutPod({ answers, pods, statefulSets = [] }: Observation): readonly string[] {
+  const names = pods.map(({ pod }) => ({ name: pod }));
+  const missingPods = describeMissingPods(statefulSets, names);
+  if (missingPods !== null) return [toSentence(missingPods)];
+  return hasVotersWithoutPod({ answers, pods }) ? [`Its ${MAY_RUN_ELSEWHERE}.`] : [];
+}
+
+function listNotes(observation: Observation): readonly string[] {
+  const { protectionGap, status } = observation;
   const overlap = status.conditions.find(({ reason }) => reason === 'OverlapsAnotherGuard');
   return [
     ...describeProblems(status),
-    ...(hasVotersWithoutPod({ answers, pods }) ? [`Its ${MAY_RUN_ELSEWHERE}.`] : []),
+    ...describeVotersWithoutPod(observation),
     ...(protectionGap === null ? [] : [`Any of them can be deleted: ${protectionGap.message}`]),
     ...(overlap === undefined ? [] : [`${overlap.message}.`]),
     ...describeWeaknesses(status),

@@ -33,6 +33,7 @@ import {
   describeRecordedStatus,
   describeStaleStatus,
 } from './recorded-status.ts';
+import { readRecoveryNotes } from './recovery-notes.ts';
 import { buildTrialReport } from './trial.ts';
 
 /** Limits concurrent requests: queries of etcd clusters, or server-side dry runs for pods. */
@@ -92,6 +93,7 @@ async function readGuardReport(snapshot: GuardSnapshot, guardCount: number, cont
     ...(isGuarding(snapshot) ? [] : [deletionNote]),
     ...describeStaleStatus(snapshot.object, Date.now()),
     ...report.notes,
+    ...(await semaphore.run(() => readRecoveryNotes(snapshot, report.item.status))),
     ...describeProblems(report.item.status),
     ...listSpecNotes(isAuditMode ? toAuditCondition(snapshot.accepted) : snapshot.accepted),
     ...describeDeletionProtection(report.item.status),

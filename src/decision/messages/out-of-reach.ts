@@ -1,6 +1,7 @@
 import type { Advice } from '../../text/denial.ts';
 import { findCause, type Evidence } from '../situation.ts';
 import { formatSuspendCommand } from './guard-command.ts';
+import { findMissingPodsAdvice } from './missing-pods.ts';
 
 export const MAY_RUN_ELSEWHERE = 'voters without a pod count as down; they may run elsewhere, which is not supported';
 
@@ -13,8 +14,10 @@ export function hasVotersWithoutPod({ answers, pods }: Pick<Evidence, 'answers'>
   return counts.length > 0 && Math.min(...counts) > pods.length - statuses.length;
 }
 
-/** Offers a way out if no pod will come for some voters: they run elsewhere, or a tool removes etcd pod by pod. */
+/** Advises on voters without a pod: their StatefulSet is stuck, they run elsewhere, or a tool removes etcd pod by pod. */
 export function listElsewhereAdvice(evidence: Evidence): readonly Advice[] {
+  const missingPods = findMissingPodsAdvice(evidence);
+  if (missingPods !== undefined) return [missingPods];
   const [guard] = evidence.guards;
   if (guard === undefined || guard.membersRunOnNodes || guard.suspended || !hasVotersWithoutPod(evidence)) return [];
   // A pod that was just deleted is likely to come back, and suspending the EtcdGuard meanwhile would cost the quorum.
@@ -32,5 +35,5 @@ export function findOutOfReachAdvice(evidence: Evidence): Advice | undefined {
   const isCutOff = causes.every(Boolean) && causes.some((kind) => kind === 'Timeout' || kind === 'ConnectionTimedOut');
   if (!isCutOff || guard.neverSawQuorum || guard.podsFrom === 'addresses') return listElsewhereAdvice(evidence)[0];
   const text = 'etcd has answered before, so if its pods run, check the network first, such as a new NetworkPolicy';
-  return [text, `kubectl get pods,networkpolicies -n ${guard.namespace}`];
+  return findMissingPodsAdvice(evidence) ?? [text, `kubectl get pods,networkpolicies -n ${guard.namespace}`];
 }

@@ -10,6 +10,7 @@ export const REPAIR_ANCHORS = [
   'setups-that-need-other-steps',
   'resume-rolling-updates',
   'a-member-has-founded-its-own-cluster',
+  'pods-are-missing',
   'an-alarm-is-raised',
   'the-certificate-authority-or-the-password-changes',
   'a-member-will-never-come-back',

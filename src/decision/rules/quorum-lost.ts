@@ -7,6 +7,7 @@ import {
   formatClusterSummary,
   getTargetName,
 } from '../messages/format.ts';
+import { findMissingPodsAdvice } from '../messages/missing-pods.ts';
 import { hasVotersWithoutPod, listElsewhereAdvice } from '../messages/out-of-reach.ts';
 import { RESTORE_ADVICE } from '../messages/repair-page.ts';
 import { deny, type Rule, type RuleMessages } from './rule.ts';
@@ -32,12 +33,14 @@ export const messages: RuleMessages = {
     ] as const;
     const retry =
       'retry in a few seconds; if no leader is elected, check the logs of etcd and the network between its members';
+    const missingPods = findMissingPodsAdvice(situation);
+    const repairs = missingPods ? [missingPods] : [comeBack, RESTORE_ADVICE, ...listElsewhereAdvice(situation)];
     return formatPodDenial(context, {
       why: [
         `${formatClusterName(context)} has no leader${isComplete ? ', although' : ': only'} ${whoAnswers}.`,
         `The last copy of the data may be in ${getTargetName(context)}. ${describeDataAtRisk(context)}`,
       ],
-      next: isComplete ? [[retry]] : [comeBack, RESTORE_ADVICE, ...listElsewhereAdvice(situation)],
+      next: isComplete ? [[retry]] : repairs,
       offersOverride: true,
       details: describeSilentPods(context) || formatClusterSummary(context),
     });

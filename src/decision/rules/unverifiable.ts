@@ -35,6 +35,7 @@ import { evaluateAfterQuery, allow, deny, type RuleResult, type Rule, type RuleM
 import { describeCause, describeProofFailure } from '../messages/causes.ts';
 import { buildLogAdvice } from '../messages/unhealthy-member.ts';
 import { findOutOfReachAdvice, listElsewhereAdvice } from '../messages/out-of-reach.ts';
+import { findMissingPodsAdvice } from '../messages/missing-pods.ts';
 import { buildObstacleAdvice } from '../messages/obstacle.ts';
 
 /*
@@ -242,6 +243,8 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
 }
 
 function findHangingAdvice(context: RuleContext): Advice | null {
+  // A member that waits for missing peers looks like one that hangs.
+  if (findMissingPodsAdvice(context.situation) !== undefined) return null;
   const text =
     'no pod is Ready, so the fault is in etcd. If a new pod would fix it, use the override on one pod. To see the log';
   return isHangingWithData(context) ? buildLogAdvice(text, getTargetName(context), context) : null;

@@ -46,6 +46,24 @@ export function getVerifiedDataRetention(pod: PodSnapshot, memberPort: number): 
   return { kind: 'unknown', why, ...(retention.inContainer && { inContainer: true }) };
 }
 
+/** True if the data may be on a volume that outlives the pod, but the pod does not show its directory. */
+export function hasUnknownDirectory(pod: PodSnapshot, memberPort: number): boolean {
+  return getEtcdContainers(pod, memberPort).some((container) => {
+    const isUnknown = getVerifiedDataRetention({ ...pod, containers: [container] }, memberPort).kind === 'unknown';
+    return isUnknown && container.mounts.some(({ volume }) => volume.outlivesPod === true);
+  });
+}
+
+/** For a pod whose data is deleted with it, returns the flag that misses a PVC of etcd's container, if it has one. */
+export function findFlagMissingClaim(pod: PodSnapshot, memberPort: number): '--data-dir' | '--wal-dir' | null {
+  const container = getEtcdContainers(pod, memberPort).find(({ mounts }) =>
+    mounts.some(({ readOnly, volume }) => !readOnly && volume.definition.persistentVolumeClaim !== undefined),
+  );
+  if (container === undefined || getContainerDataRetention(container, pod.containers).kind !== 'lost') return null;
+  const withoutWalDir = { ...container, etcd: { ...container.etcd, walDir: null } };
+  return getContainerDataRetention(withoutWalDir, pod.containers).kind === 'lost' ? '--data-dir' : '--wal-dir';
+}
+
 /** True if each container that may run etcd is down, and can write to a PVC and to no volume that goes with the pod. */
 export function keepsMounts(pod: PodSnapshot, memberPort: number, isDown: (container: string) => boolean): boolean {
   return listEtcdAndLookAlikes(pod, memberPort).every((container) => {

@@ -41,6 +41,7 @@ function toState(name: string, set: StatefulSet | null, pods: readonly PodSnapsh
     firstOrdinal: getFirstOrdinal(set),
     replicas: set.spec?.replicas ?? 1,
     ...(usesRecreate(set) && hasOutdatedPod && { isRecreating: true }),
+    ...(set.spec?.podManagementPolicy === 'OrderedReady' && { isOrderedReady: true }),
     outdatedPods: pods.filter((pod) => hasEarlierTemplate(pod, set)).map((pod) => pod.name),
     // An owner would revert an edit of ours, but its own template applies like any other.
     templateUpdate: getTemplateUpdate({ ...set, metadata: {} }),

@@ -161,12 +161,13 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
       : this.#withStatefulSets(cluster, situationWithAnswers, view);
   }
 
-  /** Adds the StatefulSets if a pod is missing or terminating, so a denial can say whether the pod will come back. */
+  /** Adds the StatefulSets if a pod is terminating or may be missing, so a denial can say whether it will come back. */
   async #withStatefulSets(cluster: GuardedCluster, situation: S, view: ClusterView): Promise<S> {
     const [guard] = situation.guards;
     const isNeeded =
       this.#kind.needsStatefulSets?.(situation, view) === true ||
       situation.pods.some(({ terminating }) => terminating) ||
+      view.memberListState === 'no-quorum' ||
       view.members.some(({ pods }) => pods.length === 0);
     if (!isNeeded || guard === undefined || cluster.readStatefulSets === undefined) return situation;
     const statefulSets = await cluster.readStatefulSets(this.#deadline.callTimeoutMs());

@@ -252,3 +252,10 @@ test('says that voters without a pod may run elsewhere', () => {
   expect(renderGuardCard(GUARD, { observation, failure: null, atMs: 0 }).toString()).toContain('may run elsewhere');
   expect(renderCard({ silent: [2] })).not.toContain('may run elsewhere');
 });
+
+test('says that pods are missing if their StatefulSet has not created them', () => {
+  const all = buildObservation({ voters: 3 });
+  const statefulSets = [{ name: 'etcd', firstOrdinal: 0, replicas: 3 }];
+  const observation = { ...all, pods: all.pods.slice(0, 1), statefulSets };
+  expect(renderGuardCard(GUARD, { observation, failure: null, atMs: 0 }).toString()).toContain('Pods are missing');
+});

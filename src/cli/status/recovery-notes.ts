@@ -1,0 +1,21 @@
+import { describeMissingPods } from '../../decision/messages/missing-pods.ts';
+import { API_TIMEOUT_MS } from '../../kubernetes/api/api.ts';
+import type { DisplayedStatus } from '../../status/cluster-status.ts';
+import type { GuardSnapshot } from '../../status/observation.ts';
+import { toSentence } from '../../text/sentence.ts';
+
+/** Returns notes on what keeps etcd from recovering or, while etcd is healthy, on what would. */
+export async function readRecoveryNotes(
+  { cluster, readUnknownDirectoryNote }: GuardSnapshot,
+  { conditions = [] }: DisplayedStatus,
+): Promise<readonly string[]> {
+  if (conditions.some(({ reason }) => reason === 'NoAgreedMemberList')) {
+    const sets = (await cluster.readStatefulSets?.(API_TIMEOUT_MS)) ?? [];
+    const missingPods = describeMissingPods(sets, cluster.pods);
+    return missingPods === null ? [] : [toSentence(missingPods)];
+  }
+  // This note's advice starts a rollout.
+  const isHealthy = conditions.some(({ type, status }) => type === 'Healthy' && status === 'True');
+  const note = isHealthy ? await readUnknownDirectoryNote?.() : null;
+  return note ? [note] : [];
+}

@@ -1,0 +1,139 @@
+import * as fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { readStatusReport } from '../../../src/cli/status/read-report.ts';
+import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
+import { buildGuardSnapshot } from '../../../src/status/guard-snapshot.ts';
+import { getTarget, install, installations, outlivesPod, PLAIN, type Installation } from '../../faults/installations.ts';
+import { edit, guard, type Step } from '../../faults/steps.ts';
+import { World } from '../../faults/world.ts';
+
+async function readReport(steps: readonly Step[], via: 'auto' | 'direct' = 'direct') {
+  const world = new World();
+  for (const step of steps) step(world);
+  const resolved = await world.reader.resolve(world.api.at('EtcdGuard', 'etcd'), () => 10_000);
+  const context = { namespaceGuards: [], protectionGap: null, isInjectionInstalled: false };
+  const access = {
+    namespace: 'default',
+    api: null,
+    source: new KubernetesSource(world.reader),
+    find: () => Promise.resolve([buildGuardSnapshot({ ...resolved, ...context })]),
+    readPod: () => Promise.resolve(null),
+    recordEvent: () => Promise.resolve(null),
+    close: () => undefined,
+  };
+  const [report] = (await readStatusReport(access, { name: 'etcd', namespace: null, via })).guards;
+  if (report === undefined) throw new Error('the EtcdGuard has no report');
+  return report;
+}
+
+const startAll: Step = ({ etcd }) => etcd.members.forEach(({ pod }) => etcd.start(pod));
+
+async function readDirectoryNote(traits: Partial<Installation>, ...steps: readonly Step[]) {
+  const { notes, item } = await readReport([install({ ...traits, accident: 'sidecarsCrash' }), startAll, ...steps]);
+  return { note: notes.find((note) => note.includes("can't tell the data directory")), status: item.status };
+}
+
+async function isRecoveryBlocked(it: Installation): Promise<boolean> {
+  const accidents = ['crash', 'lostNode'] as const;
+  const reports = await Promise.all(accidents.map((accident) => readReport([install({ ...it, accident })])));
+  return reports.some(({ item }) => item.pods.find(({ pod }) => pod === getTarget(it))?.decision === 'deny');
+}
+
+describe('the note on an unknown data directory', () => {
+  const HIDDEN = { source: 'secret', tmp: true } as const;
+
+  test('advises a literal, has no path or command, and changes no condition', async () => {
+    const { note, status } = await readDirectoryNote(HIDDEN);
+    expect(note).toMatch(/of etcd-0, etcd-1, etcd-2\..* already uses as a literal in the pod/);
+    expect(note).not.toMatch(/\/|kubectl|config file/);
+    expect(status.reason).toBeNull();
+  });
+
+  test('says that a config file would overrule the literal', async () => {
+    expect((await readDirectoryNote({ ...HIDDEN, source: 'secretFile' })).note).toContain('ignores flags');
+  });
+
+  test.each<[string, Partial<Installation>, ...Step[]]>([
+    ['the directory is a literal', { source: 'flags' }],
+    ['a ConfigMap shows the directory', { source: 'envFrom' }],
+    ['etcd writes only to PVCs', { tmp: false }],
+    ['etcd has no persistent volume', { data: 'emptyDir' }],
+    ['the directory is known to miss the PVC', { source: 'flags', data: 'emptyDir', spare: true }],
+    ['the pods are stand-ins', {}, guard({ spec: { members: { runOn: 'Nodes' } } })],
+    ['a member is down', {}, ({ etcd }) => etcd.stop('etcd-2')],
+  ])('is left out if %s', async (_, traits, ...steps) => {
+    expect((await readDirectoryNote({ ...HIDDEN, ...traits }, ...steps)).note).toBeUndefined();
+  });
+
+  test('is shown for persistent data exactly if a crash or a lost node would end in a denial', async () => {
+    const fixed = { size: 3, portOn: 'etcd', testPod: null, accident: 'lostNode', claim: PLAIN.claim } as const;
+    const samples = fc.sample(installations, { numRuns: 100, unbiased: true });
+    const seen = new Set<boolean>();
+    for (const it of samples.map((one) => ({ ...one, ...fixed })).filter(outlivesPod)) {
+      const isShown = (await readDirectoryNote(it)).note !== undefined;
+      expect({ ...it, isShown }).toEqual({ ...it, isShown: await isRecoveryBlocked(it) });
+      seen.add(isShown);
+    }
+    expect(seen.size).toBe(2);
+  }, 120_000);
+});
+
+const setPolicy = (podManagementPolicy: string) => edit('StatefulSet', 'etcd', { spec: { podManagementPolicy } });
+
+function removePod(pod: string): Step {
+  return ({ api, etcd }) => {
+    api.remove('Pod', pod);
+    etcd.stop(pod);
+  };
+}
+
+function hang(pod: string): Step {
+  return ({ api, etcd }) => {
+    api.merge('Pod', pod, { status: { conditions: [{ type: 'Ready', status: 'False' }] } });
+    etcd.stop(pod);
+  };
+}
+
+/** Returns the denial for the first pod, the message of the condition Reachable, and the notes. */
+async function readTexts(...steps: readonly Step[]) {
+  const { item, notes } = await readReport(steps);
+  const reachable = item.status.conditions?.find(({ type }) => type === 'Reachable');
+  return [item.pods[0]?.message, reachable?.message, notes.join('\n')];
+}
+
+describe('a StatefulSet that has created only its first pod', () => {
+  const ALONE = [setPolicy('OrderedReady'), removePod('etcd-1'), removePod('etcd-2')];
+  const MISSING = /ods are missing: StatefulSet etcd has only 1 of its 3 pods.*quota.*#pods-are-missing/;
+
+  test.each<[string, ...Step[]]>([['does not respond', hang('etcd-0')], ['has no leader']])(
+    'is named in the denial and the status if that member %s',
+    async (_, ...steps) => {
+      for (const text of await readTexts(...ALONE, ...steps)) {
+        expect(text).toMatch(MISSING);
+        expect(text).toContain('podManagementPolicy');
+        expect(text).not.toMatch(/fault is in etcd|run elsewhere|etcd-guard restore/);
+      }
+    },
+  );
+
+  test('is named when the command shows the recorded status', async () => {
+    const steps = [...ALONE, hang('etcd-0')];
+    const { conditions } = (await readReport(steps)).item.status;
+    const { item, notes } = await readReport([...steps, guard({ status: { conditions } })], 'auto');
+    expect(item.recorded).toBeDefined();
+    expect(notes.join('\n')).toMatch(MISSING);
+  });
+
+  test('is not blamed on podManagementPolicy if that is Parallel', async () => {
+    for (const text of await readTexts(...ALONE, setPolicy('Parallel'))) {
+      expect(text).toMatch(MISSING);
+      expect(text).not.toContain('podManagementPolicy');
+    }
+  });
+});
+
+test('the fault is in etcd if enough pods for a quorum exist, and all of them hang', async () => {
+  const texts = await readTexts(setPolicy('OrderedReady'), removePod('etcd-2'), hang('etcd-0'), hang('etcd-1'));
+  expect(texts[0]).toContain('the fault is in etcd');
+  expect(texts.join()).not.toContain('are missing');
+});
