@@ -34,8 +34,8 @@ const reported = (text: string) => ({ isAllowed: true, stderr: expect.stringCont
 
 describe('the commands of docs/audit-mode.md for Helm', () => {
   const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/shop/etcdguards/etcd';
-  const [INSTALL = ''] = readCommands('Start the trial');
-  const [TO_ENFORCING = ''] = readCommands('Switch to enforcing');
+  const [, INSTALL = ''] = readCommands('Start the trial');
+  const [, TO_ENFORCING = ''] = readCommands('Switch to enforcing');
   const [TO_AUDIT = ''] = readCommands('Switch back to audit mode');
 
   let upgraded: UpgradedCluster;
@@ -115,7 +115,7 @@ describe('the commands of docs/audit-mode.md for Helm', () => {
     expect([await readValues(), await readGuard()]).toEqual([values, guard]);
   }, 300_000);
 
-  test('can be followed by a rollback to the latest release, which enforces', async () => {
+  test('can be followed by a rollback to 0.4.1, which enforces', async () => {
     const guard = await readGuard();
     await upgraded.rollBack(await buildEarlierProgram(LAST_OF_0_4));
     await expectEnforcing();

@@ -3,6 +3,7 @@ import { expect, onTestFinished, vi } from 'vitest';
 import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
 import { getDeletionProtection } from '../../src/kubernetes/guards/deletion-protection.ts';
 import { getRawLedger, parseGuard, parseSelector } from '../../src/kubernetes/guards/guard-resource.ts';
+import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
 import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
 import { inject, listInjections, RIVAL_CLAIM, type Injection } from './faults.ts';
 import type { Step } from './steps.ts';
@@ -42,7 +43,7 @@ const EXCEPTIONS: readonly RegExp[] = [
   /^a deleted PVC: get persistentvolumeclaims .*: \+owner/,
 ];
 
-/** Lists what the EtcdGuard holds that protects the quorum or data. */
+/** Lists what the EtcdGuard holds that protects the quorum or data, and its record of a trial. */
 function listState({ api }: World, sinceMs: number): readonly string[] {
   const guard = api.find('EtcdGuard', 'etcd');
   if (guard === null) return [];
@@ -54,6 +55,20 @@ function listState({ api }: World, sinceMs: number): readonly string[] {
     ...Object.values(parseVolumeRecords(guard)).flatMap(({ claim, removed }) => (removed ? [] : `record ${claim}`)),
     ...Object.keys(getRawLedger(guard)).map((uid) => `reservation ${uid}`),
     ...listRecentEntries(guard, sinceMs).map((uid) => `recent ${uid}`),
+    ...listTrial(guard),
+  ];
+}
+
+function listTrial(guard: KubernetesObject): readonly string[] {
+  const record = parseTrialRecord(guard);
+  if (record === null) return [];
+  const { gaps = [], endTime, wouldDeny = [], wouldTransfer } = record;
+  return [
+    'trial',
+    ...gaps.map((_, index) => `trial gap ${index + 1}`),
+    ...(endTime === undefined ? [] : ['trial end']),
+    ...wouldDeny.map(({ count }) => `would deny ${count}`),
+    ...(wouldTransfer === undefined ? [] : [`would transfer ${wouldTransfer.count}`]),
   ];
 }
 

@@ -10,6 +10,7 @@ import {
   LAST_OF_0_1,
   LAST_OF_0_3,
   LAST_OF_0_4,
+  LAST_OF_0_5,
 } from '../harness/programs/earlier-program.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
@@ -17,6 +18,7 @@ const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
 /** What docs/upgrading.md calls each released revision. */
 const VERSIONS = {
+  [LAST_OF_0_5]: '0.5.0',
   [LAST_OF_0_4]: '0.4.1',
   [FIRST_OF_0_4]: '0.4.0',
   [LAST_OF_0_3]: '0.3.1',
@@ -47,7 +49,8 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 }
 
 test.each([
-  [LAST_OF_0_4, null],
+  [LAST_OF_0_5, null],
+  [LAST_OF_0_4, LAST_OF_0_5],
   [FIRST_OF_0_4, LAST_OF_0_4],
   [LAST_OF_0_3, FIRST_OF_0_4],
   [FIRST_DELETION_PROTECTION, LAST_OF_0_3],

@@ -12,7 +12,7 @@ const getMode = (pod: V1Pod): Mode => (pod.spec?.containers[0]?.args?.includes('
 
 /** Runs the command of docs/audit-mode.md, and waits until no replica of the other mode is left. */
 async function switchTo({ guard, etcd }: Stage, mode: Mode): Promise<void> {
-  const [command = ''] = readBlocks('docs/audit-mode.md', HEADINGS[mode]);
+  const command = readBlocks('docs/audit-mode.md', HEADINGS[mode]).find((block) => block.startsWith('helm ')) ?? '';
   await run('bash', ['-ec', command.replace('CHART', 'deploy/chart')]);
   await waitUntil('the old replicas are gone', () => [...guard.pods.values()].every((pod) => getMode(pod) === mode));
   await guard.awaitReplicas();

@@ -33,6 +33,9 @@ export const FIRST_OF_0_4 = '8cc8f944e27c352fb1edc1222daf52a5c7358d82';
 /** The release 0.4.1, the last without audit mode. */
 export const LAST_OF_0_4 = 'a20b71ef04bbce9d6bcfb0713c64ced8e3530b3d';
 
+/** The release 0.5.0, whose audit mode keeps no record of a trial. */
+export const LAST_OF_0_5 = 'a1b2a0647b2e69ab6d9cb86b3a4fb32b8b623449';
+
 /** The latest release, 0.5.0. scripts/e2e-release.sh reads this line, and upgrades from it. */
 export const LATEST_RELEASE = 'a1b2a0647b2e69ab6d9cb86b3a4fb32b8b623449';
 

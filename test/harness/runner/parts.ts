@@ -84,6 +84,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/shutdown.test.ts': CONTROLLERS,
   'test/e2e/status-page.test.ts': KUBERNETES,
   'test/e2e/status.test.ts': KUBERNETES,
+  'test/e2e/trial.test.ts': [...CONTROLLERS, 'helm', 'history'],
   'test/e2e/upgrade.test.ts': [...KUBERNETES, 'history'],
   'test/e2e/verification.test.ts': [...CONTROLLERS, 'helm'],
   'test/e2e/webhook-timeout.test.ts': KUBERNETES,

@@ -54,7 +54,7 @@ async function drainLeader(stage: Stage): Promise<void> {
   await awaitHealthyVoters(stage, MEMBERS.length);
 }
 
-async function rollOutEtcd({ etcd }: Stage): Promise<void> {
+export async function rollOutEtcd({ etcd }: Stage): Promise<void> {
   const readUids = () => MEMBERS.map((member) => etcd.pods.get(member)?.metadata?.uid);
   const old = readUids();
   await kubectl('rollout', 'restart', 'statefulset/etcd', '-n', etcd.namespace);

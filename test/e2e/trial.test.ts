@@ -1,0 +1,191 @@
+import { afterAll, beforeAll, expect, inject, test } from 'vitest';
+import { z } from 'zod';
+import { CHART } from '../../scripts/chart/files.ts';
+import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
+import { readBlocks, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
+import { runCommand } from '../harness/guard/command-line.ts';
+import { DELETION_PROTECTION, FAIL_FOR_ETCD } from '../harness/installations/auto-protected.ts';
+import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
+import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { buildEarlierProgram, LAST_OF_0_5 } from '../harness/programs/earlier-program.ts';
+
+const POLL = { timeout: 60_000, interval: 300 };
+const TIMEOUT_MS = 300_000;
+const VALUES = `--set mode=audit,autoProtect.enabled=true,${FAIL_FOR_ETCD},${DELETION_PROTECTION}`;
+const [UPGRADE = ''] = readUpgradeBlocks('With Helm');
+const program = inject('program');
+
+let upgraded: UpgradedCluster;
+let api: KubeApiserver;
+let earlier: { readonly program: string; readonly chart: string };
+
+beforeAll(async () => {
+  upgraded = await UpgradedCluster.start({ program, revision: LAST_OF_0_5, flags: VALUES, firstHost: 210 });
+  ({ api } = upgraded.cluster);
+  earlier = { program: await buildEarlierProgram(LAST_OF_0_5), chart: await upgraded.unpackChart(LAST_OF_0_5) };
+}, TIMEOUT_MS);
+
+afterAll(async () => {
+  await upgraded?.stop();
+});
+
+const getGuardPath = (namespace: string) => `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`;
+const readGuard = (namespace: string) => api.admin.get(getGuardPath(namespace));
+const readRecord = async (namespace: string) => parseTrialRecord(await readGuard(namespace));
+const runStatus = async (...args: string[]) =>
+  (await runCommand(['status', ...args], { KUBECONFIG: api.kubeconfig })).stdout;
+
+async function readReport(namespace: string, ...args: string[]): Promise<unknown> {
+  return JSON.parse(await runStatus('-n', namespace, '-o', 'json', ...args)).items[0].trial;
+}
+
+/** Returns the command under this heading of docs/audit-mode.md that begins with these words. */
+function findCommand(heading: string, start: string): string {
+  const command = readBlocks('docs/audit-mode.md', heading).find((block) => block.startsWith(start));
+  return z.string().parse(command).trim().replace('CHART', CHART);
+}
+
+async function pasteKubectl(command: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await api.kubectl(...command.replaceAll("'", '').split(' ').slice(1));
+  expect(exitCode, stderr).toBe(0);
+  return stdout;
+}
+
+/** Installs a chart in audit mode, and runs a program with it and a new etcd. */
+async function startTrial(namespace: string, version: typeof earlier): Promise<void> {
+  const install = `helm upgrade etcd-guard ${version.chart} -n etcd-guard --reset-values ${VALUES}`;
+  await upgraded.changeVersion(install, version.program);
+  await upgraded.runEtcd(namespace);
+  await expect.poll(() => readGuard(namespace), POLL).toHaveProperty('metadata.ownerReferences.length', 4);
+  await awaitReviews(namespace);
+}
+
+/** In audit mode, the API server silently skips a webhook that it can't call yet. */
+async function awaitReviews(namespace: string): Promise<void> {
+  const dryRun = async () => (await api.kubectl('delete', 'pod/etcd-0', '-n', namespace, '--dry-run=server')).stderr;
+  await expect.poll(dryRun, POLL).toContain('would deny this request (LeaderProtected)');
+}
+
+/** Requests an eviction that a PDB rejects after etcd-guard has reviewed it, so that the pod stays. */
+async function evictInVain(namespace: string, name: string): Promise<void> {
+  await api.apply({
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: { name: 'etcd', namespace },
+    spec: { maxUnavailable: 0, selector: {} },
+  });
+  const eviction = api.admin.create(`/api/v1/namespaces/${namespace}/pods/${name}/eviction`, { metadata: { name } });
+  await expect(eviction).rejects.toThrow('disruption budget');
+}
+
+/** Makes the running version write the status, by a change of the spec. */
+async function rewriteStatus(namespace: string): Promise<void> {
+  await api.admin.patch(getGuardPath(namespace), { spec: { policy: { maxRaftLag: 76 } } });
+  const { metadata } = await api.admin.patch(getGuardPath(namespace), { spec: { policy: { maxRaftLag: 77 } } });
+  const { generation } = z.object({ generation: z.number() }).parse(metadata);
+  await expect.poll(() => readGuard(namespace), POLL).toHaveProperty('status.observedGeneration', generation);
+}
+
+const CHANGING_FIELDS = /^(managedFields|resourceVersion|(observedG|g)eneration|lastCheckTime|raftIndex|lag|message)$/;
+
+/** Returns all that 0.5.0 stores, once the running version has written the status. */
+async function readStored(namespace: string): Promise<unknown> {
+  await rewriteStatus(namespace);
+  const stored = {
+    guard: await readGuard(namespace),
+    namespace: await api.admin.get(`/api/v1/namespaces/${namespace}`),
+    certificate: await api.admin.list('/api/v1/namespaces/etcd-guard/secrets?labelSelector=!owner'),
+  };
+  return JSON.parse(JSON.stringify(stored), (key, value) =>
+    key === 'trial' || CHANGING_FIELDS.test(key) ? undefined : value,
+  );
+}
+
+/** Counts the requests for single EtcdGuards, as the API server sees them. */
+async function countRequests(verb: 'GET' | 'PUT'): Promise<number> {
+  const series = new RegExp(`^apiserver_request_total.*resource="etcdguards".*verb="${verb}"`);
+  const lines = (await api.admin.requestText('GET', '/metrics')).split('\n').filter((line) => series.test(line));
+  return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
+}
+
+test('with the CRD of 0.5.0, the report says that there is no record, and nothing is written in a loop', async () => {
+  await startTrial('old-crd', { ...earlier, program });
+  await api.admin.delete('/api/v1/namespaces/old-crd/pods/etcd-0');
+  await expect.poll(() => readGuard('old-crd'), POLL).toHaveProperty('status.healthyVoters', 2);
+  expect(await readReport('old-crd')).toMatchObject({ state: 'NotRecorded', record: null });
+  expect(await runStatus('-A')).toContain('old-crd/etcd: There is no record of this trial');
+
+  // The annotation causes a reconcile every second, which begins with a GET.
+  const watchUntil = (time: string | null) =>
+    api.admin.patch(getGuardPath('old-crd'), { metadata: { annotations: { 'etcd-guard.io/watch-until': time } } });
+  await watchUntil('2100-01-01T00:00:00Z');
+  const [reads, writes] = [await countRequests('GET'), await countRequests('PUT')];
+  await expect.poll(() => countRequests('GET'), { ...POLL, interval: 2_000 }).toBeGreaterThan(reads + 12);
+  expect(writes).toBeGreaterThan(0);
+  expect((await countRequests('PUT')) - writes).toBeLessThanOrEqual(2);
+  await watchUntil(null);
+}, TIMEOUT_MS);
+
+test('0.5.0 in audit mode upgrades and rolls back, and keeps all that it stored', async () => {
+  await startTrial('kept', earlier);
+  await evictInVain('kept', 'etcd-1');
+  const stored = await readStored('kept');
+  expect(stored).toMatchObject({
+    guard: { status: { mode: 'Audit', disruptedPods: expect.any(Object), volumes: expect.any(Object) } },
+    certificate: { length: 1 },
+  });
+  expect(await readReport('kept')).toMatchObject({ state: 'NotRecorded' });
+
+  await upgraded.changeVersion(UPGRADE, program);
+  await awaitReviews('kept');
+  await evictInVain('kept', 'etcd-2');
+  await expect.poll(() => readRecord('kept'), POLL).toMatchObject({ wouldDeny: [{ reason: 'QuorumAtRisk' }] });
+  expect(await readStored('kept')).toEqual(stored);
+
+  await upgraded.rollBack(earlier.program);
+  expect(await readStored('kept')).toEqual(stored);
+  await awaitReviews('kept');
+  expect(await readReport('kept')).toMatchObject({ state: 'NotRecorded' });
+}, TIMEOUT_MS);
+
+test('0.5.0 keeps the record if the new CRD stays, and its time is reported as a gap', async () => {
+  await startTrial('gap', { chart: CHART, program });
+  await evictInVain('gap', 'etcd-0');
+  await upgraded.changeVersion('', earlier.program);
+  await rewriteStatus('gap');
+  const record = { wouldTransfer: { count: 1 } };
+  expect(await readReport('gap')).toMatchObject({ state: 'Interrupted', record });
+  await upgraded.changeVersion('', program);
+  await expect
+    .poll(() => readReport('gap'), POLL)
+    .toMatchObject({ state: 'Recording', record: { ...record, gaps: { length: 1 } } });
+}, TIMEOUT_MS);
+
+test('the report and the Events have each request once, and the report outlasts the replica and the trial', async () => {
+  await startTrial('shop', { chart: CHART, program });
+  expect(await runStatus('-A')).toMatch(/shop\/etcd: The trial has recorded no would-be denials .* since 2/);
+  await api.admin.delete('/api/v1/namespaces/shop/persistentvolumeclaims/data-etcd-1');
+  await api.admin.patch('/apis/apps/v1/namespaces/shop/statefulsets/etcd/scale', { spec: { replicas: 1 } });
+  await api.admin.delete('/api/v1/namespaces/shop/pods/etcd-0');
+  await upgraded.cluster.stopReplica();
+
+  const wouldDeny = [
+    { kind: 'PersistentVolumeClaim', lastObject: 'data-etcd-1', count: 1 },
+    { kind: 'StatefulSet', lastObject: 'etcd', count: 1 },
+    { kind: 'Pod', lastObject: 'etcd-0', count: 1, reason: 'LeaderProtected' },
+  ];
+  expect(await readReport('shop')).toMatchObject({ record: { wouldDeny } });
+  const events = await pasteKubectl(findCommand('Find a single request', 'kubectl get events'));
+  const objects = Array.from(events.matchAll(/^shop .* WouldDeny +(\S+)/gm), ([, object = '']) => object);
+  expect(objects.toSorted()).toEqual(['persistentvolumeclaim/data-etcd-1', 'pod/etcd-0', 'statefulset/etcd']);
+
+  expect(readBlocks('docs/audit-mode.md', 'Switch to enforcing')[0]).toMatch(/ etcd-guard status -A\n$/);
+  await upgraded.changeVersion(findCommand('Switch to enforcing', 'helm'), program);
+  await expect.poll(() => readReport('shop'), POLL).toMatchObject({ state: 'Ended', record: { wouldDeny } });
+  expect(await readReport('shop', '--via=webhook')).toEqual(await readReport('shop'));
+  expect(await runStatus('-A')).toMatch(/^deny \(LeaderProtected\) +1 +\S+Z +pod\/etcd-0 +\S+$/m);
+
+  await pasteKubectl(findCommand('Switch to enforcing', 'kubectl patch').replace('NAME -n NS', 'etcd -n shop'));
+  await rewriteStatus('shop');
+  expect(await readReport('shop')).toBeUndefined();
+}, TIMEOUT_MS);

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import { advance, startReplica, type Replica } from '../status/trial/replica.ts';
+import { claimReserved, guard, reserved, type Step } from './steps.ts';
+import { sweepController, type ControllerScene } from './sweep.ts';
+import type { World } from './world.ts';
+
+const TIME = '2020-01-01T00:00:00.000Z';
+const wouldTransfer = { count: 1, lastTime: TIME, lastObject: 'etcd-0', lastCaller: 'jane', recentObjects: [] };
+const recording = guard({ status: { trial: { startTime: TIME, renewTime: TIME, wouldTransfer } } });
+
+test('no fault makes the recorder lose an entry, count it twice, or drop anything else', async () => {
+  const replicas = new WeakMap<World, Replica>();
+  // The request is made only once, so the recorder itself has to make up for a failed write.
+  const record: Step = async (world) => {
+    if (!replicas.has(world)) {
+      const replica = startReplica(world);
+      replicas.set(world, replica);
+      replica.recordDenial('uid-of-etcd-0');
+      return;
+    }
+    await Promise.all([replicas.get(world)?.recorder.close(4_000), advance(4_000)]);
+  };
+  const scene: ControllerScene = ['trial', ['+would deny 1'], recording, reserved('etcd-2'), claimReserved];
+  expect(await sweepController(record, scene)).toEqual([]);
+});
+
+test.each([
+  ['starts', 'audit', ['+trial'], []],
+  ['resumes', 'audit', ['+trial gap 1'], [recording]],
+  ['ends', 'enforce', ['+trial gap 1', '+trial end'], [recording]],
+] as const)('no fault makes the Lease holder drop anything as it %s a record', async (title, mode, changes, steps) => {
+  const reconcile: Step = async (world) => {
+    const replica = startReplica(world, mode);
+    await replica.acquireLease();
+    replica.reconciler.stop();
+  };
+  expect(await sweepController(reconcile, [title, changes, ...steps])).toEqual([]);
+});

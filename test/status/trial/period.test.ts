@@ -1,0 +1,167 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { buildTrialReport } from '../../../src/cli/status/trial.ts';
+import { getRawStatus } from '../../../src/kubernetes/guards/guard-resource.ts';
+import { TRIAL_LIMITS } from '../../../src/kubernetes/guards/trial-record.ts';
+import type { Mode } from '../../../src/webhook/admission/mode.ts';
+import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
+import { namespaceObject } from '../../fakes/kubernetes-objects.ts';
+import { World } from '../../faults/world.ts';
+import { advance, readTrial, startReplica, type Replica } from './replica.ts';
+
+let world: World;
+let holder: Replica | undefined;
+
+beforeEach(() => {
+  useFakeTimersInTest();
+  world = new World();
+  holder = undefined;
+});
+
+async function passLeaseTo(replica: Replica): Promise<Replica> {
+  holder?.reconciler.stop();
+  holder = replica;
+  await replica.acquireLease();
+  return replica;
+}
+
+const restartIn = (mode: Mode) => passLeaseTo(startReplica(world, mode));
+const readState = () => buildTrialReport(world.api.at('EtcdGuard', 'etcd'), { isAuditMode: true, guardCount: 1 })?.state;
+
+async function deleteLeader(replica: Replica): Promise<void> {
+  await replica.deletePod('etcd-0');
+  await advance(1_000);
+}
+
+test('an enforcing installation has no record', async () => {
+  await deleteLeader(await restartIn('enforce'));
+  expect(world.api.at('EtcdGuard', 'etcd')).not.toHaveProperty('status.trial');
+});
+
+test('a request waits until the Lease holder has started the record', async () => {
+  await deleteLeader(startReplica(world));
+  expect(readState()).toBe('NotRecorded');
+  await restartIn('audit');
+  await advance(10_000);
+  expect(readTrial(world)?.wouldDeny).toMatchObject([{ count: 1 }]);
+});
+
+test('after an upgrade in audit mode, the record starts although the rest of the status is unchanged', async () => {
+  await restartIn('audit');
+  world.api.merge('EtcdGuard', 'etcd', { status: { trial: null } });
+  await restartIn('audit');
+  expect(readState()).toBe('Recording');
+});
+
+test('the record lasts through idle time and restarts, without a gap', async () => {
+  await deleteLeader(await restartIn('audit'));
+  const before = readTrial(world);
+  await advance(600_000);
+  await restartIn('audit');
+  await advance(600_000);
+  expect([readTrial(world), readState()]).toEqual([{ ...before, renewTime: expect.any(String) }, 'Recording']);
+});
+
+test('with an older CRD, the status is written once a minute at most, and entries wait for the new CRD', async () => {
+  const { api } = world;
+  const replace = api.replace.bind(api);
+  api.replace = (resource, object, options) => {
+    const { trial: _dropped, ...status } = getRawStatus(object);
+    return replace(resource, { ...object, status }, options);
+  };
+  await deleteLeader(await restartIn('audit'));
+  await advance(590_000);
+  expect(api.calls.filter(({ verb }) => verb === 'replace').length).toBeLessThanOrEqual(10);
+  expect(readState()).toBe('NotRecorded');
+  api.replace = replace;
+  await advance(130_000);
+  expect(readTrial(world)?.wouldDeny).toMatchObject([{ count: 1 }]);
+});
+
+describe('a switch', () => {
+  test('to enforcing ends the record, which then stays as it is', async () => {
+    await deleteLeader(await restartIn('audit'));
+    await deleteLeader(await restartIn('enforce'));
+    const ended = readTrial(world);
+    expect(ended).toMatchObject({ endTime: expect.any(String), wouldDeny: [{ count: 1 }] });
+    await advance(300_000);
+    expect(readTrial(world)).toEqual(ended);
+  });
+
+  test('to enforcing still counts what an old replica allows after the end', async () => {
+    const old = await restartIn('audit');
+    await restartIn('enforce');
+    await deleteLeader(old);
+    expect(readTrial(world)).toMatchObject({ endTime: expect.any(String), wouldDeny: [{ count: 1 }] });
+  });
+
+  test('to enforcing keeps the entries if the Lease returns to an old replica', async () => {
+    const old = await restartIn('audit');
+    await deleteLeader(old);
+    const { startTime, wouldDeny } = readTrial(world) ?? {};
+    await restartIn('enforce');
+    await passLeaseTo(old);
+    expect(readState()).toBe('Recording');
+    await restartIn('enforce');
+    expect(readTrial(world)).toMatchObject({ startTime, wouldDeny, endTime: expect.any(String), gaps: { length: 1 } });
+  });
+
+  test('back to audit mode starts a new record, with the requests from before the Lease moved', async () => {
+    await deleteLeader(await restartIn('audit'));
+    await restartIn('enforce');
+    const ended = readTrial(world);
+    const next = startReplica(world);
+    next.recordDenial('a', 'QuorumLost');
+    await advance(2_000);
+    expect([readTrial(world), readState()]).toEqual([ended, 'NotRecorded']);
+    await passLeaseTo(next);
+    await advance(20_000);
+    expect(readTrial(world)?.wouldDeny).toMatchObject([{ reason: 'QuorumLost' }]);
+    expect(readTrial(world)?.startTime).not.toBe(ended?.startTime);
+  });
+});
+
+describe('a time without recording', () => {
+  async function stayDown(): Promise<void> {
+    holder?.reconciler.stop();
+    await advance(200_000);
+  }
+
+  async function runOlderVersion(): Promise<void> {
+    holder?.reconciler.stop();
+    world.api.merge('EtcdGuard', 'etcd', { status: { lastCheckTime: new Date().toISOString() } });
+  }
+
+  async function unlabelNamespace(): Promise<void> {
+    world.api.merge('Namespace', 'default', { metadata: { labels: null } });
+    await advance(5_000);
+    world.api.put(namespaceObject('default'));
+  }
+
+  test.each([
+    ['etcd-guard was down', 'audit', stayDown],
+    ['etcd-guard was down', 'enforce', stayDown],
+    ['an older version wrote the status', 'audit', runOlderVersion],
+    ['the webhook was not called', 'audit', unlabelNamespace],
+  ] as const)('is a gap if %s, and the next mode is %s', async (_, mode, interrupt) => {
+    await deleteLeader(await restartIn('audit'));
+    const { renewTime, wouldDeny } = readTrial(world) ?? {};
+    await interrupt();
+    expect(readState()).toBe('Interrupted');
+    await restartIn(mode);
+    const gaps = [{ startTime: renewTime, endTime: readTrial(world)?.renewTime }];
+    expect(readTrial(world)).toMatchObject({ wouldDeny, gaps });
+  });
+
+  test('stays within a gap, however many follow', async () => {
+    await restartIn('audit');
+    const downTimes = [];
+    for (let outage = 0; outage < 12; outage += 1) {
+      await stayDown();
+      downTimes.push(new Date().toISOString());
+      await restartIn('audit');
+    }
+    const gaps = readTrial(world)?.gaps ?? [];
+    expect(gaps).toHaveLength(TRIAL_LIMITS.gaps);
+    expect(downTimes.filter((time) => !gaps.some((gap) => gap.startTime < time && time < gap.endTime))).toEqual([]);
+  });
+});
