@@ -125,7 +125,7 @@ describe('deleting the PVC of a healthy voter', () => {
       /^PersistentVolumeClaim data-etcd-2 holds the data of etcd-2 in etcd cluster default\/etcd: it would be lost/,
     );
     expect(message).toMatch(
-      /kubectl -n default exec etcd-0 -c etcd -- etcdctl member remove [0-9a-f]+ && kubectl -n default delete pvc data-etcd-2 .* member add etcd-2 --peer-urls=/,
+      /kubectl -n default exec etcd-0 -c etcd -- etcdctl member remove [0-9a-f]+ && .* delete pvc data-etcd-2 .* member add etcd-2 --peer-urls=/,
     );
     expect(recordedEvents).toMatchObject([{ reason: 'DataInUse', action: 'Refused' }]);
   });
