@@ -753,7 +753,9 @@ spec:
                 trial:
                   type: object
                   description: >-
-                    What enforcing would have done while etcd-guard was in audit mode, without dry runs. The record stays after a switch to enforcing, and the next trial replaces it. etcd-guard status shows it as a report.
+                    What enforcing would have done while etcd-guard was in audit mode, without dry runs. The
+                    record stays after a switch to enforcing, and the next trial replaces it. etcd-guard
+                    status shows it as a report.
                   properties:
                     startTime:
                       type: string
@@ -763,7 +765,8 @@ spec:
                       type: string
                       format: date-time
                       description: >-
-                        When etcd-guard last confirmed that it was recording. It equals status.lastCheckTime unless recording has ended or is interrupted.
+                        When etcd-guard last confirmed that it was recording. It equals status.lastCheckTime
+                        unless recording has ended or is interrupted.
                     endTime:
                       type: string
                       format: date-time
@@ -771,7 +774,9 @@ spec:
                     gaps:
                       type: array
                       description: >-
-                        The periods whose requests may be missing, because etcd-guard was down for minutes, an older version ran, or the API server did not call the webhook. If there are too many, the oldest are joined.
+                        The periods whose requests may be missing, because etcd-guard was down for minutes,
+                        an older version ran, or the API server did not call the webhook. If there are too
+                        many, the oldest are joined.
                       items:
                         type: object
                         properties:
@@ -783,6 +788,10 @@ spec:
                             type: string
                             format: date-time
                             description: When recording resumed or ended.
+                        required:
+                          - endTime
+                          - startTime
+                      maxItems: 8
                     wouldDeny:
                       type: array
                       description: >-
@@ -793,15 +802,19 @@ spec:
                           kind:
                             type: string
                             description: Pod, PersistentVolumeClaim or StatefulSet.
+                            maxLength: 253
                           reason:
                             type: string
                             description: >-
                               The reason of the denial. etcd-guard explain REASON describes it.
+                            maxLength: 253
                           count:
                             type: integer
                             format: int64
                             description: >-
-                              The number of incidents. A request is a retry, and is not counted, if it follows one for the same uid within an hour.
+                              The number of incidents. A request is a retry, and is not counted, if it
+                              follows one for the same uid within an hour.
+                            minimum: 0
                           lastTime:
                             type: string
                             format: date-time
@@ -810,9 +823,11 @@ spec:
                           lastObject:
                             type: string
                             description: The name of the last request's object.
+                            maxLength: 253
                           lastCaller:
                             type: string
                             description: The user who made the last request.
+                            maxLength: 253
                           recentObjects:
                             type: array
                             description: The latest objects, by which retries are recognized.
@@ -822,20 +837,37 @@ spec:
                                 uid:
                                   type: string
                                   description: The object's uid, or its name if the uid is unknown.
+                                  maxLength: 253
                                 time:
                                   type: string
                                   format: date-time
                                   description: When the last request for the object was made.
+                              required:
+                                - time
+                                - uid
+                            maxItems: 16
+                        required:
+                          - count
+                          - kind
+                          - lastCaller
+                          - lastObject
+                          - lastTime
+                          - reason
+                          - recentObjects
+                      maxItems: 32
                     wouldTransfer:
                       type: object
                       description: >-
-                        The requests for the leader's pod that enforcing would have allowed after a leadership transfer.
+                        The requests for the leader's pod that enforcing would have allowed after a
+                        leadership transfer.
                       properties:
                         count:
                           type: integer
                           format: int64
                           description: >-
-                            The number of incidents. A request is a retry, and is not counted, if it follows one for the same uid within an hour.
+                            The number of incidents. A request is a retry, and is not counted, if it follows
+                            one for the same uid within an hour.
+                          minimum: 0
                         lastTime:
                           type: string
                           format: date-time
@@ -844,9 +876,11 @@ spec:
                         lastObject:
                           type: string
                           description: The name of the last request's object.
+                          maxLength: 253
                         lastCaller:
                           type: string
                           description: The user who made the last request.
+                          maxLength: 253
                         recentObjects:
                           type: array
                           description: The latest objects, by which retries are recognized.
@@ -856,10 +890,24 @@ spec:
                               uid:
                                 type: string
                                 description: The object's uid, or its name if the uid is unknown.
+                                maxLength: 253
                               time:
                                 type: string
                                 format: date-time
                                 description: When the last request for the object was made.
+                            required:
+                              - time
+                              - uid
+                          maxItems: 16
+                      required:
+                        - count
+                        - lastCaller
+                        - lastObject
+                        - lastTime
+                        - recentObjects
+                  required:
+                    - renewTime
+                    - startTime
                 conditions:
                   type: array
                   description: >-

@@ -108,84 +108,100 @@ async function countRequests(verb: 'GET' | 'PUT'): Promise<number> {
   return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
 }
 
-test('with the CRD of 0.5.0, the report says that there is no record, and nothing is written in a loop', async () => {
-  await startTrial('old-crd', { ...earlier, program });
-  await api.admin.delete('/api/v1/namespaces/old-crd/pods/etcd-0');
-  await expect.poll(() => readGuard('old-crd'), POLL).toHaveProperty('status.healthyVoters', 2);
-  expect(await readReport('old-crd')).toMatchObject({ state: 'NotRecorded', record: null });
-  expect(await runStatus('-A')).toContain('old-crd/etcd: There is no record of this trial');
+test(
+  'with the CRD of 0.5.0, the report says that there is no record, and nothing is written in a loop',
+  async () => {
+    await startTrial('old-crd', { ...earlier, program });
+    await api.admin.delete('/api/v1/namespaces/old-crd/pods/etcd-0');
+    await expect.poll(() => readGuard('old-crd'), POLL).toHaveProperty('status.healthyVoters', 2);
+    expect(await readReport('old-crd')).toMatchObject({ state: 'NotRecorded', record: null });
+    expect(await runStatus('-A')).toContain('old-crd/etcd: There is no record of this trial');
 
-  // The annotation causes a reconcile every second, which begins with a GET.
-  const watchUntil = (time: string | null) =>
-    api.admin.patch(getGuardPath('old-crd'), { metadata: { annotations: { 'etcd-guard.io/watch-until': time } } });
-  await watchUntil('2100-01-01T00:00:00Z');
-  const [reads, writes] = [await countRequests('GET'), await countRequests('PUT')];
-  await expect.poll(() => countRequests('GET'), { ...POLL, interval: 2_000 }).toBeGreaterThan(reads + 12);
-  expect(writes).toBeGreaterThan(0);
-  expect((await countRequests('PUT')) - writes).toBeLessThanOrEqual(2);
-  await watchUntil(null);
-}, TIMEOUT_MS);
+    // The annotation causes a reconcile every second, which begins with a GET.
+    const watchUntil = (time: string | null) =>
+      api.admin.patch(getGuardPath('old-crd'), { metadata: { annotations: { 'etcd-guard.io/watch-until': time } } });
+    await watchUntil('2100-01-01T00:00:00Z');
+    const [reads, writes] = [await countRequests('GET'), await countRequests('PUT')];
+    await expect.poll(() => countRequests('GET'), { ...POLL, interval: 2_000 }).toBeGreaterThan(reads + 12);
+    expect(writes).toBeGreaterThan(0);
+    expect((await countRequests('PUT')) - writes).toBeLessThanOrEqual(2);
+    await watchUntil(null);
+  },
+  TIMEOUT_MS,
+);
 
-test('0.5.0 in audit mode upgrades and rolls back, and keeps all that it stored', async () => {
-  await startTrial('kept', earlier);
-  await evictInVain('kept', 'etcd-1');
-  const stored = await readStored('kept');
-  expect(stored).toMatchObject({
-    guard: { status: { mode: 'Audit', disruptedPods: expect.any(Object), volumes: expect.any(Object) } },
-    certificate: { length: 1 },
-  });
-  expect(await readReport('kept')).toMatchObject({ state: 'NotRecorded' });
+test(
+  '0.5.0 in audit mode upgrades and rolls back, and keeps all that it stored',
+  async () => {
+    await startTrial('kept', earlier);
+    await evictInVain('kept', 'etcd-1');
+    const stored = await readStored('kept');
+    expect(stored).toMatchObject({
+      guard: { status: { mode: 'Audit', disruptedPods: expect.any(Object), volumes: expect.any(Object) } },
+      certificate: { length: 1 },
+    });
+    expect(await readReport('kept')).toMatchObject({ state: 'NotRecorded' });
 
-  await upgraded.changeVersion(UPGRADE, program);
-  await awaitReviews('kept');
-  await evictInVain('kept', 'etcd-2');
-  await expect.poll(() => readRecord('kept'), POLL).toMatchObject({ wouldDeny: [{ reason: 'QuorumAtRisk' }] });
-  expect(await readStored('kept')).toEqual(stored);
+    await upgraded.changeVersion(UPGRADE, program);
+    await awaitReviews('kept');
+    await evictInVain('kept', 'etcd-2');
+    await expect.poll(() => readRecord('kept'), POLL).toMatchObject({ wouldDeny: [{ reason: 'QuorumAtRisk' }] });
+    expect(await readStored('kept')).toEqual(stored);
 
-  await upgraded.rollBack(earlier.program);
-  expect(await readStored('kept')).toEqual(stored);
-  await awaitReviews('kept');
-  expect(await readReport('kept')).toMatchObject({ state: 'NotRecorded' });
-}, TIMEOUT_MS);
+    await upgraded.rollBack(earlier.program);
+    expect(await readStored('kept')).toEqual(stored);
+    await awaitReviews('kept');
+    expect(await readReport('kept')).toMatchObject({ state: 'NotRecorded' });
+  },
+  TIMEOUT_MS,
+);
 
-test('0.5.0 keeps the record if the new CRD stays, and its time is reported as a gap', async () => {
-  await startTrial('gap', { chart: CHART, program });
-  await evictInVain('gap', 'etcd-0');
-  await upgraded.changeVersion('', earlier.program);
-  await rewriteStatus('gap');
-  const record = { wouldTransfer: { count: 1 } };
-  expect(await readReport('gap')).toMatchObject({ state: 'Interrupted', record });
-  await upgraded.changeVersion('', program);
-  await expect
-    .poll(() => readReport('gap'), POLL)
-    .toMatchObject({ state: 'Recording', record: { ...record, gaps: { length: 1 } } });
-}, TIMEOUT_MS);
+test(
+  '0.5.0 keeps the record if the new CRD stays, and its time is reported as a gap',
+  async () => {
+    await startTrial('gap', { chart: CHART, program });
+    await evictInVain('gap', 'etcd-0');
+    await upgraded.changeVersion('', earlier.program);
+    await rewriteStatus('gap');
+    const record = { wouldTransfer: { count: 1 } };
+    expect(await readReport('gap')).toMatchObject({ state: 'Interrupted', record });
+    await upgraded.changeVersion('', program);
+    await expect
+      .poll(() => readReport('gap'), POLL)
+      .toMatchObject({ state: 'Recording', record: { ...record, gaps: { length: 1 } } });
+  },
+  TIMEOUT_MS,
+);
 
-test('the report and the Events have each request once, and the report outlasts the replica and the trial', async () => {
-  await startTrial('shop', { chart: CHART, program });
-  expect(await runStatus('-A')).toMatch(/shop\/etcd: The trial has recorded no would-be denials .* since 2/);
-  await api.admin.delete('/api/v1/namespaces/shop/persistentvolumeclaims/data-etcd-1');
-  await api.admin.patch('/apis/apps/v1/namespaces/shop/statefulsets/etcd/scale', { spec: { replicas: 1 } });
-  await api.admin.delete('/api/v1/namespaces/shop/pods/etcd-0');
-  await upgraded.cluster.stopReplica();
+test(
+  'the report and the Events have each request once, and the report outlasts the replica and the trial',
+  async () => {
+    await startTrial('shop', { chart: CHART, program });
+    expect(await runStatus('-A')).toMatch(/shop\/etcd: The trial has recorded no would-be denials .* since 2/);
+    await api.admin.delete('/api/v1/namespaces/shop/persistentvolumeclaims/data-etcd-1');
+    await api.admin.patch('/apis/apps/v1/namespaces/shop/statefulsets/etcd/scale', { spec: { replicas: 1 } });
+    await api.admin.delete('/api/v1/namespaces/shop/pods/etcd-0');
+    await upgraded.cluster.stopReplica();
 
-  const wouldDeny = [
-    { kind: 'PersistentVolumeClaim', lastObject: 'data-etcd-1', count: 1 },
-    { kind: 'StatefulSet', lastObject: 'etcd', count: 1 },
-    { kind: 'Pod', lastObject: 'etcd-0', count: 1, reason: 'LeaderProtected' },
-  ];
-  expect(await readReport('shop')).toMatchObject({ record: { wouldDeny } });
-  const events = await pasteKubectl(findCommand('Find a single request', 'kubectl get events'));
-  const objects = Array.from(events.matchAll(/^shop .* WouldDeny +(\S+)/gm), ([, object = '']) => object);
-  expect(objects.toSorted()).toEqual(['persistentvolumeclaim/data-etcd-1', 'pod/etcd-0', 'statefulset/etcd']);
+    const wouldDeny = [
+      { kind: 'PersistentVolumeClaim', lastObject: 'data-etcd-1', count: 1 },
+      { kind: 'StatefulSet', lastObject: 'etcd', count: 1 },
+      { kind: 'Pod', lastObject: 'etcd-0', count: 1, reason: 'LeaderProtected' },
+    ];
+    expect(await readReport('shop')).toMatchObject({ record: { wouldDeny } });
+    const events = await pasteKubectl(findCommand('Find a single request', 'kubectl get events'));
+    const objects = Array.from(events.matchAll(/^shop .* WouldDeny +(\S+)/gm), ([, object = '']) => object);
+    expect(objects.toSorted()).toEqual(['persistentvolumeclaim/data-etcd-1', 'pod/etcd-0', 'statefulset/etcd']);
 
-  expect(readBlocks('docs/audit-mode.md', 'Switch to enforcing')[0]).toMatch(/ etcd-guard status -A\n$/);
-  await upgraded.changeVersion(findCommand('Switch to enforcing', 'helm'), program);
-  await expect.poll(() => readReport('shop'), POLL).toMatchObject({ state: 'Ended', record: { wouldDeny } });
-  expect(await readReport('shop', '--via=webhook')).toEqual(await readReport('shop'));
-  expect(await runStatus('-A')).toMatch(/^deny \(LeaderProtected\) +1 +\S+Z +pod\/etcd-0 +\S+$/m);
+    expect(readBlocks('docs/audit-mode.md', 'Switch to enforcing')[0]).toMatch(/ etcd-guard status -A\n$/);
+    await upgraded.changeVersion(findCommand('Switch to enforcing', 'helm'), program);
+    await expect.poll(() => readReport('shop'), POLL).toMatchObject({ state: 'Ended', record: { wouldDeny } });
+    expect(await readReport('shop', '--via=webhook')).toEqual(await readReport('shop'));
+    expect(await runStatus('-A')).toMatch(/^deny \(LeaderProtected\) +1 +\S+Z +pod\/etcd-0 +\S+$/m);
 
-  await pasteKubectl(findCommand('Switch to enforcing', 'kubectl patch').replace('NAME -n NS', 'etcd -n shop'));
-  await rewriteStatus('shop');
-  expect(await readReport('shop')).toBeUndefined();
-}, TIMEOUT_MS);
+    await pasteKubectl(findCommand('Switch to enforcing', 'kubectl patch').replace('NAME -n NS', 'etcd -n shop'));
+    await rewriteStatus('shop');
+    expect(await readReport('shop')).toBeUndefined();
+  },
+  TIMEOUT_MS,
+);

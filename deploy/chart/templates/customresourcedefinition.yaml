@@ -660,6 +660,146 @@ spec:
                   minLength: 1
                   pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                   type: string
+                trial:
+                  description: What enforcing would have done while etcd-guard was in audit mode, without dry runs. The record stays after a switch to enforcing, and the next trial replaces it. etcd-guard status shows it as a report.
+                  properties:
+                    endTime:
+                      description: When etcd-guard began to enforce. Absent during the trial.
+                      format: date-time
+                      type: string
+                    gaps:
+                      description: The periods whose requests may be missing, because etcd-guard was down for minutes, an older version ran, or the API server did not call the webhook. If there are too many, the oldest are joined.
+                      items:
+                        properties:
+                          endTime:
+                            description: When recording resumed or ended.
+                            format: date-time
+                            type: string
+                          startTime:
+                            description: When recording was last confirmed.
+                            format: date-time
+                            type: string
+                        required:
+                          - endTime
+                          - startTime
+                        type: object
+                      maxItems: 8
+                      type: array
+                    renewTime:
+                      description: When etcd-guard last confirmed that it was recording. It equals status.lastCheckTime unless recording has ended or is interrupted.
+                      format: date-time
+                      type: string
+                    startTime:
+                      description: When recording began.
+                      format: date-time
+                      type: string
+                    wouldDeny:
+                      description: The requests that enforcing would have denied, by kind and reason.
+                      items:
+                        properties:
+                          count:
+                            description: The number of incidents. A request is a retry, and is not counted, if it follows one for the same uid within an hour.
+                            format: int64
+                            minimum: 0
+                            type: integer
+                          kind:
+                            description: Pod, PersistentVolumeClaim or StatefulSet.
+                            maxLength: 253
+                            type: string
+                          lastCaller:
+                            description: The user who made the last request.
+                            maxLength: 253
+                            type: string
+                          lastObject:
+                            description: The name of the last request's object.
+                            maxLength: 253
+                            type: string
+                          lastTime:
+                            description: When the last request was made. Retries update this time once a minute.
+                            format: date-time
+                            type: string
+                          reason:
+                            description: The reason of the denial. etcd-guard explain REASON describes it.
+                            maxLength: 253
+                            type: string
+                          recentObjects:
+                            description: The latest objects, by which retries are recognized.
+                            items:
+                              properties:
+                                time:
+                                  description: When the last request for the object was made.
+                                  format: date-time
+                                  type: string
+                                uid:
+                                  description: The object's uid, or its name if the uid is unknown.
+                                  maxLength: 253
+                                  type: string
+                              required:
+                                - time
+                                - uid
+                              type: object
+                            maxItems: 16
+                            type: array
+                        required:
+                          - count
+                          - kind
+                          - lastCaller
+                          - lastObject
+                          - lastTime
+                          - reason
+                          - recentObjects
+                        type: object
+                      maxItems: 32
+                      type: array
+                    wouldTransfer:
+                      description: The requests for the leader's pod that enforcing would have allowed after a leadership transfer.
+                      properties:
+                        count:
+                          description: The number of incidents. A request is a retry, and is not counted, if it follows one for the same uid within an hour.
+                          format: int64
+                          minimum: 0
+                          type: integer
+                        lastCaller:
+                          description: The user who made the last request.
+                          maxLength: 253
+                          type: string
+                        lastObject:
+                          description: The name of the last request's object.
+                          maxLength: 253
+                          type: string
+                        lastTime:
+                          description: When the last request was made. Retries update this time once a minute.
+                          format: date-time
+                          type: string
+                        recentObjects:
+                          description: The latest objects, by which retries are recognized.
+                          items:
+                            properties:
+                              time:
+                                description: When the last request for the object was made.
+                                format: date-time
+                                type: string
+                              uid:
+                                description: The object's uid, or its name if the uid is unknown.
+                                maxLength: 253
+                                type: string
+                            required:
+                              - time
+                              - uid
+                            type: object
+                          maxItems: 16
+                          type: array
+                      required:
+                        - count
+                        - lastCaller
+                        - lastObject
+                        - lastTime
+                        - recentObjects
+                      type: object
+                  required:
+                    - renewTime
+                    - startTime
+                  type: object
                 volumes:
                   additionalProperties:
                     properties:

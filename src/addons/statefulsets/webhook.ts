@@ -65,7 +65,9 @@ interface GuardedStatefulSet {
  * Creates the webhook that reviews shrinks: changes of a StatefulSet that may remove several pods at once, such as a
  * scale-down, a deletion or a `Recreate` update.
  */
-export function serveKubernetes(context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'recordIncident' | 'metrics' | 'log' | 'mode'>) {
+export function serveKubernetes(
+  context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'recordIncident' | 'metrics' | 'log' | 'mode'>,
+) {
   const { reader, log } = context;
   const isAuditMode = context.mode === 'audit';
   const reporter: ObjectReporter = {

@@ -57,7 +57,9 @@ export async function readStatusReport(
   const [reports, addOnObjects = [], skipped] = await Promise.all([
     guardAccess
       .find(namespace, name, selector)
-      .then((snapshots) => Promise.all(snapshots.map((snapshot) => readGuardReport(snapshot, snapshots.length, context)))),
+      .then((snapshots) =>
+        Promise.all(snapshots.map((snapshot) => readGuardReport(snapshot, snapshots.length, context))),
+      ),
     showsAll ? guardAccess.listAddOnObjects?.(namespace) : [],
     showsAll ? readSkippedClusters(guardAccess, namespace) : {},
   ]);
@@ -80,7 +82,11 @@ interface ReadContext extends Pick<StatusQuery, 'via'> {
   readonly timeoutMs: number | undefined;
 }
 
-async function readGuardReport(snapshot: GuardSnapshot, guardCount: number, context: ReadContext): Promise<GuardReport> {
+async function readGuardReport(
+  snapshot: GuardSnapshot,
+  guardCount: number,
+  context: ReadContext,
+): Promise<GuardReport> {
   const { guardAccess, via, semaphore } = context;
   const report =
     via === 'webhook' && guardAccess.api !== null

@@ -17,7 +17,13 @@ function format(record: unknown, { isAuditMode = true, guardCount = 1, width = I
 }
 
 test('the report is as docs/audit-mode.md shows it, and says that deleted clusters are missing', () => {
-  const wouldTransfer = { ...TALLY, count: 1, lastTime: '2027-01-08T03:15:40Z', lastObject: 'etcd-2', lastCaller: 'bob' };
+  const wouldTransfer = {
+    ...TALLY,
+    count: 1,
+    lastTime: '2027-01-08T03:15:40Z',
+    lastObject: 'etcd-2',
+    lastCaller: 'bob',
+  };
   const [report, note] = format({ ...EMPTY, wouldDeny: [DENIAL], wouldTransfer }).split('\n\n');
   expect(readPage('docs/audit-mode.md')).toContain(`text\n${report}\n\`\`\``);
   expect(note).toContain('A deleted etcd cluster is not in this report');

@@ -25,7 +25,8 @@ async function passLeaseTo(replica: Replica): Promise<Replica> {
 }
 
 const restartIn = (mode: Mode) => passLeaseTo(startReplica(world, mode));
-const readState = () => buildTrialReport(world.api.at('EtcdGuard', 'etcd'), { isAuditMode: true, guardCount: 1 })?.state;
+const readState = () =>
+  buildTrialReport(world.api.at('EtcdGuard', 'etcd'), { isAuditMode: true, guardCount: 1 })?.state;
 
 async function deleteLeader(replica: Replica): Promise<void> {
   await replica.deletePod('etcd-0');
