@@ -67,7 +67,10 @@ export interface PodVerdict extends BriefVerdict {
 }
 
 /** A guard and its cluster at one moment. The CLI and the status page are rendered from this. */
-export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'buildStatus' | 'readUnknownDirectoryNote'> {
+export interface Observation extends Omit<
+  GuardSnapshot,
+  'cluster' | 'pods' | 'buildStatus' | 'readUnknownDirectoryNote'
+> {
   readonly guard: Guard;
   /** Why etcd-guard could not query the members, or null if it did. */
   readonly failure: string | null;

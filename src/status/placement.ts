@@ -14,7 +14,11 @@ import {
   type Stored,
 } from '../kubernetes/api/api.ts';
 import { NODES } from '../kubernetes/api/resources.ts';
-import { findFlagMissingClaim, getDataRetention, isDataCertainlyEphemeral } from '../kubernetes/members/data-retention.ts';
+import {
+  findFlagMissingClaim,
+  getDataRetention,
+  isDataCertainlyEphemeral,
+} from '../kubernetes/members/data-retention.ts';
 import { isNodeReady, type LivePod } from '../kubernetes/members/live-pod.ts';
 import type { Node } from '../objects/kinds.ts';
 import { hasController, type PodSnapshot } from '../pods/pod.ts';

@@ -447,9 +447,7 @@ function judgeKnownDown(w: World, id: Reading): Core | null {
 function judgeLostNode(w: World, id: Reading): Core | null {
   const { proof, obstacle } = w.s;
   const naming = w.heard.filter(({ status }) => status.leader !== null).map(({ pod }) => pod);
-  const conditions = [
-leavesNodeWithData(w), !w.guard.membersRunOnNodes,    w.leader === null,
-  ];
+  const conditions = [leavesNodeWithData(w), !w.guard.membersRunOnNodes, w.leader === null];
   if (conditions.includes(false)) return null;
   if (naming.length > 0 && proof === null) return obstacle === null ? { kind: 'prove', pods: naming } : null;
   const mayRun = naming.some((pod) => proof?.get(pod)?.served !== false);

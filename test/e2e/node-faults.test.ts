@@ -151,7 +151,10 @@ describe.concurrent('etcd without a quorum', { timeout: 240_000 }, () => {
     await waitUntilReplaced(lost[0]);
   });
 
-  const byProgram = buildSpec({ command: ['sh', '-c', 'exec etcd --data-dir "$(find-data)"'], volumeMounts: [data] }, []);
+  const byProgram = buildSpec(
+    { command: ['sh', '-c', 'exec etcd --data-dir "$(find-data)"'], volumeMounts: [data] },
+    [],
+  );
 
   test.for<readonly [string, Partial<StatefulEtcdOptions>]>([
     ...twins.map(([twin, guard]) => [twin, { guard }] as const),

@@ -292,7 +292,10 @@ describe('on a lost node, with an unknown directory', () => {
     ['another container that may run etcd has only a PVC', {}, addLookAlike('spare')],
     ['its PVC has a deleted owner, but is protected', { claim: 'ofDeletedSet' }],
   ])('a pod can be deleted if %s', async (_, traits, ...steps) => {
-    expect(await deleteTarget({ ...HIDDEN, ...traits }, ...steps)).toMatchObject({ kind: 'allow', reason: 'KnownDown' });
+    expect(await deleteTarget({ ...HIDDEN, ...traits }, ...steps)).toMatchObject({
+      kind: 'allow',
+      reason: 'KnownDown',
+    });
   });
 
   test.each<[string, Partial<Installation>, ...Step[]]>([
@@ -307,7 +310,10 @@ describe('on a lost node, with an unknown directory', () => {
     ['another container that may run etcd has an emptyDir', {}, addLookAlike('tmp')],
     ['the PVC of such a container is being deleted', {}, addLookAlike('spare'), deleteSpare],
   ])('a pod stays if %s', async (_, traits, ...steps) => {
-    expect(await deleteTarget({ ...HIDDEN, ...traits }, ...steps)).toMatchObject({ kind: 'deny', reason: 'QuorumLost' });
+    expect(await deleteTarget({ ...HIDDEN, ...traits }, ...steps)).toMatchObject({
+      kind: 'deny',
+      reason: 'QuorumLost',
+    });
   });
 
   test('data in the container is given up, unless the pod shows that it is there', async () => {

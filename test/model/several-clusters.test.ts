@@ -20,7 +20,10 @@ test.each<Setup['data']>([
   { kind: 'unknown', why: 'a script may set it' },
   { kind: 'lost', where: 'on a deleted PVC', viaClaimDeletion: true },
 ])('under quorum: Warn, no pod is deleted unverified if its data is %j', (data) => {
-  const model = severalClusters({ quorum: 'Warn', data, writesOnlyToClaims: true }, (reason) => reason === 'Unverifiable');
+  const model = severalClusters(
+    { quorum: 'Warn', data, writesOnlyToClaims: true },
+    (reason) => reason === 'Unverifiable',
+  );
   expect(explore(model, LIMIT).counterexample).toBeNull();
 });
 

@@ -66,7 +66,12 @@ function findAllowReason(state: State, target: number, setup: Setup): string | n
   const situation: Situation = {
     nowMs: 0,
     request: { operation: 'delete', dryRun: false, user: { name: 'jane', groups: [] }, preconditionUid: null },
-    target: { ...buildFactsFromName('default', getName(target)), data, writesOnlyToClaims, onLostNode: state[target] === 'onLostNode' },
+    target: {
+      ...buildFactsFromName('default', getName(target)),
+      data,
+      writesOnlyToClaims,
+      onLostNode: state[target] === 'onLostNode',
+    },
     guards: [{ namespace: 'default', name: 'etcd', policy, ...(areStandIns && { membersRunOnNodes: true }) }],
     pods: ordinals
       .map(getName)

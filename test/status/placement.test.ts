@@ -136,7 +136,10 @@ describe('data that is lost with its pod', () => {
     ['--data-dir misses the mounted PVC', OFFICIAL],
     ['--wal-dir misses the mounted PVC', { args: ['--data-dir=/data/etcd', '--wal-dir=/wal'] }],
     ['move the data to a PersistentVolumeClaim', SCRATCH],
-    ['move the data to a PersistentVolumeClaim', { volumeMounts: [{ name: 'data', mountPath: '/seed', readOnly: true }] }],
+    [
+      'move the data to a PersistentVolumeClaim',
+      { volumeMounts: [{ name: 'data', mountPath: '/seed', readOnly: true }] },
+    ],
   ])('gets the advice "%s" with %j', async (advice, container) => {
     expect((await install({ container })).message).toContain(advice);
   });

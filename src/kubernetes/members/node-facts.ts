@@ -14,7 +14,9 @@ import {
 import { readRecoveryData, type Reads } from './recovery-data.ts';
 
 /** What a pod's status and its Node together say about its member. */
-type NodeFacts = Partial<Pick<TargetFacts, 'downCause' | 'onLostNode' | 'isNodeUnread' | 'keepsMounts' | 'writesOnlyToClaims' | 'data'>>;
+type NodeFacts = Partial<
+  Pick<TargetFacts, 'downCause' | 'onLostNode' | 'isNodeUnread' | 'keepsMounts' | 'writesOnlyToClaims' | 'data'>
+>;
 
 /** Long enough for a slow API server, and short enough to leave time for asking etcd. */
 const NODE_TIMEOUT_MS = 3_000;

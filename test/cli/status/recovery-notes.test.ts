@@ -3,7 +3,14 @@ import { describe, expect, test } from 'vitest';
 import { readStatusReport } from '../../../src/cli/status/read-report.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
 import { buildGuardSnapshot } from '../../../src/status/guard-snapshot.ts';
-import { getTarget, install, installations, outlivesPod, PLAIN, type Installation } from '../../faults/installations.ts';
+import {
+  getTarget,
+  install,
+  installations,
+  outlivesPod,
+  PLAIN,
+  type Installation,
+} from '../../faults/installations.ts';
 import { edit, guard, type Step } from '../../faults/steps.ts';
 import { World } from '../../faults/world.ts';
 
