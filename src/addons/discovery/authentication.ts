@@ -26,7 +26,7 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
   if (password === undefined) return buildFragment();
   if (password.secret === null) {
     return buildIncompleteFragment(
-      `it asks for a password, which does not come from a Secret (${password.name}): put it into a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
+      `its pod sets ${password.name}, but not from a Secret, so etcd may require a password: write the EtcdGuard by hand, with the password in a Secret if authentication is enabled (docs/etcdguard.md)`,
     );
   }
   const { displayName, ...user } = deriveUser(variables.find((variable) => isUserForPassword(password, variable)));
@@ -75,7 +75,9 @@ function listVariables(container: Container, pod: Pod, { secrets }: NamespaceDat
       secret: toSecretKey(secret, key),
     }));
   });
-  return [...fromEnv, ...fromEnvFrom];
+  // Charts leave the password empty when authentication is off. An empty variable also overrides `envFrom`.
+  const empty = (container.env ?? []).filter(({ value, valueFrom }) => !value && valueFrom === undefined);
+  return [...fromEnv, ...fromEnvFrom].filter(({ name }) => !empty.some((variable) => variable.name === name));
 }
 
 function toSecretKey(name: string, key: string): KeySource | null {

@@ -397,11 +397,20 @@ volumes: [{name: auth, projected: {sources: [{secret: {name: auth}}]}}]`,
     expect(connection(`${PLAIN_FLAGS}    ${more}\n`, { both }).spec).toStrictEqual({ auth });
   });
 
+  test.each([
+    ['{name: ETCD_ROOT_PASSWORD, value: ""}', false],
+    ['{name: ETCD_ROOT_PASSWORD}', false],
+    ['{name: ETCD_ROOT_PASSWORD, valueFrom: {configMapKeyRef: {name: a, key: b}}}', true],
+  ])('takes only an empty variable for no password: %s', (variable, isIncomplete) => {
+    const { incompleteReason, spec } = connection(`${PLAIN_FLAGS}    env: [${variable}]\n`, {});
+    expect([spec, Boolean(incompleteReason)]).toStrictEqual([{}, isIncomplete]);
+  });
+
   test('takes nothing when the password is written in the pod spec', () => {
     const env = 'env: [{name: ETCD_ROOT_PASSWORD, value: hunter2}]';
     const { incompleteReason, spec } = connection(`${PLAIN_FLAGS}    ${env}\n`, {});
     expect(spec).toStrictEqual({});
-    expect(incompleteReason).toContain('does not come from a Secret (ETCD_ROOT_PASSWORD)');
+    expect(incompleteReason).toContain('sets ETCD_ROOT_PASSWORD, but not from a Secret, so etcd may require');
     expect(incompleteReason).not.toContain('hunter2');
   });
 });
