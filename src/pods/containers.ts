@@ -19,6 +19,11 @@ export function getCommandLine({ command = [], args = [] }: Container): readonly
   return [...command, ...args];
 }
 
+/** True if a word of a command line may be a shell script. */
+export function isScript(word: string): boolean {
+  return /\s/.test(word);
+}
+
 /** Matches `etcd` as a word or at the end of a path or image name, and flags that only members have. */
 const MEMBER_PATTERN = /(^|[\s/])etcd(?=$|[\s:@])|--?(listen-client-urls|initial-advertise-peer-urls)\b/;
 

@@ -1,9 +1,7 @@
 import type { Container } from '../objects/pod.ts';
 import { UNKNOWN_VALUE } from './etcd-config/environment.ts';
+import { isLoopback, isWildcard } from './etcd-config/hosts.ts';
 import type { OptionLookup } from './etcd-config/options.ts';
-
-/** Matches a listen URL on which etcd accepts connections from the loopback interface. */
-const LOOPBACK_URL = /^(https?):\/\/(?:0\.0\.0\.0|127\.0\.0\.1|localhost|\[::\]):(\d+)\/?$/;
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:2379';
 
@@ -29,12 +27,17 @@ export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup) {
 function buildFlags(etcd: OptionLookup): readonly string[] | null {
   const listenUrls = etcd.getValue('listen-client-urls')?.split(',');
   if (listenUrls === undefined || etcd.getValue('config-file') !== null) return null;
-  const loopbackUrls = listenUrls
-    .filter((url) => LOOPBACK_URL.test(url))
-    .map((url) => url.replace(LOOPBACK_URL, '$1://127.0.0.1:$2'));
+  const loopbackUrls = listenUrls.flatMap((url) => toLoopbackUrl(url) ?? []);
   const plainUrl = loopbackUrls.find((url) => url.startsWith('http:'));
   if (plainUrl !== undefined) return plainUrl === DEFAULT_ENDPOINT ? [] : [`--endpoints=${plainUrl}`];
   return buildFlagsWithoutPlainLoopback(etcd, loopbackUrls);
+}
+
+/** Returns the URL at which a listener is reached over the loopback interface, or null if it is not. */
+function toLoopbackUrl(listenUrl: string): string | null {
+  const [, scheme, host = '', port] = /^(https?):\/\/([\w.:[\]]+):(\d+)\/?$/.exec(listenUrl) ?? [];
+  const address = isWildcard(host) || host === 'localhost' ? '127.0.0.1' : host;
+  return isLoopback(address) ? `${scheme}://${address}:${port}` : null;
 }
 
 /** Returns the flags for a member that has no plain HTTP listener on loopback. */

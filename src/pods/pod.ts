@@ -3,7 +3,7 @@ import { parsePod, type Container, type ContainerStatus, type Pod } from '../obj
 import { nonEmpty, toStringMap } from '../text/json.ts';
 import { getLongRunningContainers, listContainerStatuses, mayChangeDirectory, mayHideOptions } from './containers.ts';
 import { guessEtcdOptions } from './etcd-config/options.ts';
-import { getEtcdPaths } from './etcd-config/paths.ts';
+import { getEtcdPaths, getMemberName } from './etcd-config/paths.ts';
 import { onlyIdles } from './idle.ts';
 import { getImageDefaults } from './etcd-config/image-defaults.ts';
 import { hasSignOfEtcd } from './signs.ts';
@@ -27,6 +27,8 @@ export interface ContainerSnapshot {
 export interface EtcdOptions {
   readonly listenClientUrls: string | null;
   readonly dataDir: string | null;
+  /** The member's name, after which the default data directory is named. Read only if the pod sets no directory. */
+  readonly name?: string | null;
   readonly walDir: string | null;
   readonly configFile: string | null;
   /** The base directory of relative paths. Null if it is unknown. */
@@ -116,6 +118,7 @@ function findController({ ownerReferences = [] }: Metadata): PodSnapshot['owner'
 export function toContainerSnapshot(container: Container, pod: Pod): ContainerSnapshot {
   const { getValue: getOption } = guessEtcdOptions(container, pod);
   const { dataDir, walDir, configFile } = getEtcdPaths(container, pod);
+  const name = dataDir === null ? getMemberName(container, pod) : null;
   const imageDefaults = getImageDefaults(container);
   return {
     name: container.name,
@@ -126,6 +129,7 @@ export function toContainerSnapshot(container: Container, pod: Pod): ContainerSn
     etcd: {
       listenClientUrls: getOption('listen-client-urls'),
       dataDir: dataDir ?? imageDefaults.dataDir,
+      ...(name !== null && { name }),
       walDir,
       configFile,
       workingDir: mayChangeDirectory(container) ? null : (nonEmpty(container.workingDir) ?? imageDefaults.workingDir),

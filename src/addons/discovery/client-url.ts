@@ -1,4 +1,5 @@
 import { UNKNOWN_VALUE } from '../../pods/etcd-config/environment.ts';
+import { getHost, isLoopback } from '../../pods/etcd-config/hosts.ts';
 import { findTlsEtcdctl } from './etcdctl.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
 
@@ -7,7 +8,6 @@ const UNKNOWN_HOST = 'unknown-host';
 
 /** The default client port of etcd and of an EtcdGuard. */
 export const CLIENT_PORT = 2379;
-export const LOOPBACK = /^(localhost|127\..*|\[::1\])$/;
 
 export type ClientUrl = Pick<URL, 'protocol' | 'host' | 'hostname'> & { readonly port: number };
 
@@ -28,16 +28,13 @@ export function findClientUrl({ settings: { getValue } }: Member): ClientUrl | n
   const urls = [getValue('listen-client-urls'), getValue('advertise-client-urls')]
     .flatMap((list) => parseUrls(list?.replaceAll(UNKNOWN_VALUE, UNKNOWN_HOST)))
     .filter(({ protocol }) => /^https?:/.test(protocol));
-  return urls.find(({ hostname }) => !LOOPBACK.test(hostname)) ?? urls[0] ?? null;
+  return urls.find(({ hostname }) => !isLoopback(hostname)) ?? urls[0] ?? null;
 }
-
-/** Matches URLs that are reachable only from inside the pod. */
-const LOCAL_URL = /^\s*(unixs?:|https?:\/\/(127\.|localhost\b|\[::1\]))/;
 
 /** True if the member listens only on loopback addresses and Unix sockets. */
 export function listensOnlyLocally({ settings }: Member): boolean {
   const urls = settings.getValue('listen-client-urls');
-  return urls !== null && urls.split(',').every((url) => LOCAL_URL.test(url));
+  return urls !== null && urls.split(',').every((url) => /^\s*unixs?:/.test(url) || isLoopback(getHost(url)));
 }
 
 /** True if the member serves TLS. The URL scheme decides this, even if certificates are configured. */

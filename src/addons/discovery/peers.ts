@@ -1,4 +1,5 @@
 import { UNKNOWN_VALUE } from '../../pods/etcd-config/environment.ts';
+import { getHost, isLoopback, isWildcard } from '../../pods/etcd-config/hosts.ts';
 import { nonEmpty } from '../../text/json.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
 import { startsEtcdDirectly } from '../../pods/containers.ts';
@@ -63,10 +64,9 @@ const ONE_MEMBER = /^[^,=]+=https?:[^,]+$/;
  * hosts.
  */
 function parseHosts(urls: string | null): readonly string[] {
-  const matches = (urls ?? '').matchAll(/:\/\/(?<host>\[[^\]]*\]|[^:/,\s]+)/g);
-  return Array.from(matches, ({ groups }) => (groups?.['host'] ?? '').toLowerCase())
-    .filter((host) => !host.includes(UNKNOWN_VALUE) && !LOCAL_HOST.test(host))
+  return (urls ?? '')
+    .split(/[,\s]/)
+    .map(getHost)
+    .filter((host) => host !== '' && !host.includes(UNKNOWN_VALUE) && !isLoopback(host) && !isWildcard(host))
     .map((host) => host.replaceAll(/[[\]]/g, ''));
 }
-
-const LOCAL_HOST = /^(localhost|127\..*|\[::1?\]|0\.0\.0\.0)$/;

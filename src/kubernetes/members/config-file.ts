@@ -65,5 +65,11 @@ function parsePaths(text: string, { etcd }: ContainerSnapshot): Partial<EtcdOpti
   if (options instanceof Error) return options;
   const { getValue } = options;
   const listenClientUrls = getValue('listen-client-urls') ?? etcd.listenClientUrls;
-  return { dataDir: getValue('data-dir'), walDir: getValue('wal-dir'), configFile: null, listenClientUrls };
+  return {
+    name: getValue('name'),
+    dataDir: getValue('data-dir'),
+    walDir: getValue('wal-dir'),
+    configFile: null,
+    listenClientUrls,
+  };
 }

@@ -171,8 +171,8 @@ function mayBePersistent({ volume }: Mount): boolean {
 }
 
 /** Returns the directories of etcd's snapshots and of its WAL, or null if they depend on unknown image defaults. */
-function getDataPaths({ etcd }: ContainerSnapshot): readonly string[] | null {
-  const directory = toAbsolutePath(etcd.dataDir, etcd.workingDir);
+function getDataPaths({ etcd, mounts }: ContainerSnapshot): readonly string[] | null {
+  const directory = toAbsolutePath(etcd.dataDir ?? getDefaultDataDir(etcd.name ?? 'default', mounts), etcd.workingDir);
   if (directory === null) return null;
   const walDir = etcd.walDir === null ? null : toAbsolutePath(etcd.walDir, etcd.workingDir);
   return [`${directory}/member/snap`, walDir ?? `${directory}/member/wal`];
@@ -193,13 +193,16 @@ function getContainerDataRetention(
   return guess.kind === 'retained' && walDir ? getWorstRetention([guess, getPathDataRetention(walDir, mounts)]) : guess;
 }
 
-/**
- * Makes a path absolute. A missing path defaults to `default.etcd`. Returns null if the working directory is needed
- * and unknown.
- */
-function toAbsolutePath(path: string | null, workingDir: string | null): string | null {
-  if (path !== null && (path.startsWith('/') || path.startsWith(UNKNOWN_VALUE))) return posix.normalize(path);
-  return workingDir === null ? null : posix.join(workingDir, path ?? 'default.etcd');
+/** Returns etcd's default, `NAME.etcd`. An unknown name leaves the mount open only if a mount has such a name. */
+function getDefaultDataDir(name: string, mounts: readonly Mount[]): string {
+  const maySelectMount = mounts.some(({ path }) => path.includes('.etcd'));
+  return `./${maySelectMount ? name : formatPath(name)}.etcd`;
+}
+
+/** Makes a path absolute. Returns null if the working directory is needed and unknown. */
+function toAbsolutePath(path: string, workingDir: string | null): string | null {
+  if (path.startsWith('/') || path.startsWith(UNKNOWN_VALUE)) return posix.normalize(path);
+  return workingDir === null ? null : posix.join(workingDir, path);
 }
 
 function guessDataRetention(container: ContainerSnapshot, containers: readonly ContainerSnapshot[]): DataRetention {

@@ -2,6 +2,7 @@ import type { Node } from '../../objects/kinds.ts';
 import type { Pod, PodSpec, PodStatus } from '../../objects/pod.ts';
 import { getOwn, nonEmpty } from '../../text/json.ts';
 import { getLongRunningContainers } from '../../pods/containers.ts';
+import { getHost, isLoopback } from '../../pods/etcd-config/hosts.ts';
 import { listMemberSetups } from '../../pods/member-setup.ts';
 import { toPodSnapshot, type PodSnapshot, hasController, isFinished } from '../../pods/pod.ts';
 import type { PodFacts } from '../../decision/situation.ts';
@@ -232,7 +233,7 @@ export function isOutOfService(node: Node): boolean {
  */
 function parsePorts(urls: string | null): readonly number[] {
   const allUrls = urls?.split(',') ?? [];
-  const externalUrls = allUrls.filter((url) => !/\/\/(127\.|localhost\b|\[::1\])/.test(url));
+  const externalUrls = allUrls.filter((url) => !isLoopback(getHost(url)));
   return [...externalUrls, ...allUrls]
     .map((url) => Number(/:(\d{1,5})\/?$/.exec(url.trim())?.[1]))
     .filter((port) => port >= 1 && port <= 65_535);

@@ -4,9 +4,16 @@ import { getOwn, nonEmpty } from '../../text/json.ts';
 /** Marks text that the pod object does not show, such as the value of a Secret key. */
 export const UNKNOWN_VALUE = '\0';
 
+/** True if part of a value is unknown, or is a variable that nothing has expanded. */
+export function isHidden(value: string): boolean {
+  return value.includes(UNKNOWN_VALUE) || value.includes('$');
+}
+
 /** The environment variables of a container. */
 export interface ContainerVariables {
-  value(name: string): string | undefined;
+  readonly values: ReadonlyMap<string, string>;
+  /** Lists everything that the results of the other functions depend on. */
+  listInputs(): readonly unknown[];
   /** Returns what a shell finds in the variable when it starts, or undefined if nothing in the pod can set it. */
   readonly readInShell: (name: string) => string | undefined;
   /** Replaces `$(NAME)`, as the kubelet does in commands and variables. */
@@ -35,13 +42,14 @@ const PREDEFINED_VARIABLES = /^(HOSTNAME|HOME|PATH|PWD|OLDPWD|USER|UID|PPID|RAND
 
 export function buildEnvironment(container: Container, pod: Pod): ContainerVariables {
   const values = new Map<string, string>();
-  // An envFrom source may define any variable.
-  const fallback = (container.envFrom ?? []).length > 0 ? UNKNOWN_VALUE : undefined;
+  // An envFrom source may define any variable whose name is a valid key. The kubelet leaves `$(seq 3)` to the shell.
+  const readFromSources = (name: string) =>
+    (container.envFrom ?? []).length > 0 && /^[\w.-]+$/.test(name) ? UNKNOWN_VALUE : undefined;
   const limit = createExpansionLimiter();
   const expand = (text: string): string =>
     text.includes('$')
       ? text.replaceAll(/\$(?:\$|\(([^)]*)\))/g, (whole, name?: string) =>
-          name === undefined ? '$' : limit(values.get(name) ?? fallback ?? whole),
+          name === undefined ? '$' : limit(values.get(name) ?? readFromSources(name) ?? whole),
         )
       : text;
   for (const { name, value = '', valueFrom } of container.env ?? []) {
@@ -50,7 +58,8 @@ export function buildEnvironment(container: Container, pod: Pod): ContainerVaria
   const getShellValue = (name: string): string =>
     values.get(name) ?? (name === 'HOSTNAME' ? getHostname(pod) : UNKNOWN_VALUE);
   return {
-    value: (name) => values.get(name),
+    values,
+    listInputs: () => [[...values], container.envFrom, getHostname(pod)],
     readInShell: (name) => {
       const mayBeInSource = (container.envFrom ?? []).some(({ prefix = '' }) => name.startsWith(prefix));
       return values.has(name) || mayBeInSource || PREDEFINED_VARIABLES.test(name) ? getShellValue(name) : undefined;

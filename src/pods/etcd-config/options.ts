@@ -2,6 +2,8 @@ import type { Container, Pod } from '../../objects/pod.ts';
 import { nonEmpty } from '../../text/json.ts';
 import { getCommandLine } from '../containers.ts';
 import { buildEnvironment, type ContainerVariables } from './environment.ts';
+import { getScriptCache } from './script-cache.ts';
+import { stripComments } from './shell/comments.ts';
 
 /** The etcd options that a container sets. */
 export interface OptionLookup {
@@ -23,20 +25,24 @@ type VariablePrefix = 'ETCD' | 'ETCDCTL';
  * Looks up options as etcd does: first on the command line, then in the environment. In a script it takes the last
  * mention, which is a good guess. The location of the data must be certain, so it comes from `getEtcdPaths`.
  */
-export function guessEtcdOptions(container: Container, pod: Pod, variablePrefix: VariablePrefix = 'ETCD'): OptionLookup {
+export function guessEtcdOptions(
+  container: Container,
+  pod: Pod,
+  variablePrefix: VariablePrefix = 'ETCD',
+): OptionLookup {
   const environment = buildEnvironment(container, pod);
-  const words = getCommandLine(container).map((word) => environment.expand(word));
-  return {
-    getValue(name) {
-      const flag = findFlag(words, name);
-      if (flag !== null) return flag;
-      const variable = toVariableName(name, variablePrefix);
-      return findInScript(words, { name, variable }, environment) ?? nonEmpty(environment.value(variable));
-    },
-    isOn: (name) =>
-      isSwitchedOn(words.join('\n'), { name, variable: toVariableName(name, variablePrefix) }, environment),
-  };
+  const commandLine = getCommandLine(container);
+  const cached = getScriptCache(commandLine, environment);
+  let expanded: readonly string[] | undefined;
+  const lookUp = (name: string, kind: keyof typeof FINDERS): string | null =>
+    cached(`${kind} ${variablePrefix} ${name}`, () => {
+      expanded ??= commandLine.map((word) => environment.expand(word));
+      return FINDERS[kind](expanded, { name, variable: toVariableName(name, variablePrefix) }, environment);
+    });
+  return { getValue: (name) => lookUp(name, 'value'), isOn: (name) => parseBoolean(lookUp(name, 'boolean') ?? '') };
 }
+
+const FINDERS = { value: findValue, boolean: findBoolean };
 
 /** Returns the environment variable for an option: ETCD_DATA_DIR for `data-dir`. */
 export function toVariableName(name: string, prefix: VariablePrefix = 'ETCD'): string {
@@ -49,13 +55,31 @@ interface EtcdOption {
   readonly variable: string;
 }
 
-/** True if a boolean option is enabled. Its flag needs no value and never consumes the next argument. */
-function isSwitchedOn(commandLine: string, { name, variable }: EtcdOption, environment: ContainerVariables): boolean {
+function findValue(words: readonly string[], option: EtcdOption, environment: ContainerVariables): string | null {
+  return (
+    findFlag(words, option.name) ??
+    findInScript(words, option, environment) ??
+    nonEmpty(environment.values.get(option.variable))
+  );
+}
+
+/** Returns the words that mention an option as one text, without comments. */
+function joinMentions(words: readonly string[], { name, variable }: EtcdOption): string {
+  return stripComments(words.filter((word) => word.includes(name) || word.includes(variable)).join('\n'));
+}
+
+/** Returns the value of a boolean option. Its flag needs no value and never consumes the next argument. */
+function findBoolean(
+  words: readonly string[],
+  { name, variable }: EtcdOption,
+  environment: ContainerVariables,
+): string {
+  const commandLine = joinMentions(words, { name, variable });
   const flag = `(?<![\\w-])--?${name}(?![\\w-])(?:=["']?(?<value>\\w*))?`;
   const match = [...commandLine.matchAll(new RegExp(flag, 'g'))].at(-1);
-  if (match !== undefined) return parseBoolean(match.groups?.['value'] ?? 'true');
+  if (match !== undefined) return match.groups?.['value'] ?? 'true';
   const exported = new RegExp(`\\b${variable}=["']?(?<value>\\w*)`).exec(commandLine);
-  return parseBoolean(exported?.groups?.['value'] ?? environment.value(variable) ?? '');
+  return exported?.groups?.['value'] ?? environment.values.get(variable) ?? '';
 }
 
 /** Parses a boolean as Go does. */
@@ -78,7 +102,7 @@ function findInScript(
   { name, variable }: EtcdOption,
   environment: ContainerVariables,
 ): string | null {
-  const script = words.filter((word) => word.includes(name) || word.includes(variable)).join('\n');
+  const script = joinMentions(words, { name, variable });
   if (!/\s/.test(script)) return null;
   const prefix = `(?<![\\w-])(?:--?${name}(?:=|[\\s\\\\]+)|${variable}=)`;
   const value = `(?:"(?<double>[^"]*)"|'(?<single>[^']*)'|(?<bare>[^\\s"'\\\\;|&]+))`;

@@ -6,6 +6,7 @@ import { getMounts } from '../volumes.ts';
 import { guessConfigFile, recognizeConfigFile } from './config-file.ts';
 import { escapeDollars, UNKNOWN_VALUE } from './environment.ts';
 import { guessEtcdOptions, NO_OPTIONS, type OptionLookup } from './options.ts';
+import { stripComments } from './shell/comments.ts';
 
 /**
  * The data of a namespace's ConfigMaps, by name. A ConfigMap without an entry was not read. Secrets are included as
@@ -119,9 +120,12 @@ interface FileContext {
 
 /** Returns the contents of the files that the command names. Skips files whose ConfigMap or Secret was not read. */
 function getFilesInCommand({ container, pod, configMaps }: FileContext): readonly string[] {
-  const words = getCommandLine(container);
-  const paths = words.flatMap((word) => word.match(/(?<![^\s;&|"'])\/[^\s;&|"']+/g) ?? []);
-  return getFileContents([...new Set(paths)], { container, pod, configMaps });
+  return getFileContents(listNamedPaths(getCommandLine(container)), { container, pod, configMaps });
+}
+
+/** Returns the absolute paths that a command line names outside of comments. */
+export function listNamedPaths(words: readonly string[]): readonly string[] {
+  return [...new Set(words.flatMap((word) => stripComments(word).match(/(?<![^\s;&|"'])\/[^\s;&|"']+/g) ?? []))];
 }
 
 /** Returns the contents of the files at these paths. Skips files whose ConfigMap or Secret was not read. */

@@ -1,9 +1,11 @@
-/* Reads a member's settings from its pod spec, and from the variables and files that an ephemeral container sees. */
+/* Turns a member's configuration into the settings of a restore, with paths as an ephemeral container sees them. */
 import { posix } from 'node:path';
-import { guessConfigFile } from '../../pods/etcd-config/config-file.ts';
-import { getCommandLine } from '../../pods/containers.ts';
-import { escapeDollars, UNKNOWN_VALUE } from '../../pods/etcd-config/environment.ts';
-import { guessEtcdOptions, NO_OPTIONS, type OptionLookup } from '../../pods/etcd-config/options.ts';
+import { listCandidates } from '../../pods/etcd-config/candidates.ts';
+import { isHidden } from '../../pods/etcd-config/environment.ts';
+import { getHost, isLoopback } from '../../pods/etcd-config/hosts.ts';
+import { readCommandText, type InspectedContainer } from '../../pods/etcd-config/inspected/container.ts';
+import { readDirectories, type Directories } from '../../pods/etcd-config/inspected/directories.ts';
+import { guessInspectedOptions, type GuessedOptions } from '../../pods/etcd-config/inspected/options.ts';
 import type { Quota } from './capacity.ts';
 import { buildLayout, type Layout } from './folders.ts';
 import type { Member } from './members.ts';
@@ -63,18 +65,17 @@ export interface PodSettings {
 export async function readSettings(view: ContainerView): Promise<PodSettings> {
   const { name: pod, container } = view.member;
   const options = await readOptions(view);
-  const data = locateOnClaim(view, options.require('data-dir'));
-  const walDir = options.getValue('wal-dir');
   const peerUrls = options.require('initial-advertise-peer-urls');
   // Loopback addresses bypass the proxy that isolates a sandbox, so its etcd could reach the real members.
-  if (!view.isOnlyMember && /\/\/(localhost:|127\.|\[::1\])/.test(peerUrls))
+  if (!view.isOnlyMember && peerUrls.split(',').map(getHost).some(isLoopback))
     refuse({ kind: 'loopback-peer', pod, url: peerUrls });
-  const hook = await readScripts(view, container.lifecycle?.preStop?.exec?.command ?? [], 'anywhere');
+  const hook = await readCommandText(container.lifecycle?.preStop?.exec?.command ?? [], (path) =>
+    view.readFile(locate(view, path)?.path ?? path),
+  );
   const isOn = (name: string): boolean => /^(yes|true|1)$/i.test(view.variables.get(name) ?? '');
   const isHookOff = hook.includes('ETCD_DISABLE_PRESTOP') && isOn('ETCD_DISABLE_PRESTOP');
-  const layout = buildLayout(data.path, walDir === null ? null : locateOnClaim(view, walDir).path, data.isMountPoint);
   return {
-    location: { kind: 'certain', layout },
+    location: locateData(view, await readDirectories(inspect(view))),
     peerUrls,
     initialPeers: readInitialPeers(options),
     quota: readQuota(options),
@@ -100,16 +101,10 @@ export function checkRestart(
   }
 }
 
-interface Options extends OptionLookup {
+interface Options extends GuessedOptions {
   readonly require: (flag: string) => string;
   /** Like `getValue`, but also returns a value that is partly unknown, instead of refusing it. */
   readonly peek: (flag: string) => string | null;
-  /** True if we see all flags, because no start script can add any. */
-  readonly isComplete: boolean;
-}
-
-function isHidden(value: string): boolean {
-  return value.includes(UNKNOWN_VALUE) || value.includes('$');
 }
 
 function readInitialPeers({ peek }: Options): readonly Peer[] {
@@ -123,61 +118,25 @@ function readQuota({ peek, isComplete }: Options): Quota | null {
   return bytes > 0 ? { bytes, isCertain: true } : null;
 }
 
+function inspect(view: ContainerView): InspectedContainer {
+  const { member, variables, flags } = view;
+  // The pod of a stopped member names a placeholder image.
+  const container = { ...member.container, image: member.image };
+  return { container, pod: member.pod, variables, flags, readMounted: (path) => readMounted(view, path) };
+}
+
 async function readOptions(view: ContainerView): Promise<Options> {
-  const { name: pod, container } = view.member;
-  const script = await readScripts(view, getCommandLine(container), 'mounted');
-  const started = lookUp(view, script);
-  const configFile = findFlag(view, view.flags.join(' '), 'config-file') ?? started.getValue('config-file');
-  // With a config file, etcd ignores flags and variables.
-  const configured = configFile === null ? null : (guessConfigFile(await readMounted(view, configFile)) ?? NO_OPTIONS);
-  const peek = (flag: string): string | null =>
-    findFlag(view, view.flags.join(' '), flag) ??
-    (configured === null ? (findFlag(view, script, flag) ?? started.getValue(flag)) : configured.getValue(flag));
+  const pod = view.member.name;
+  const options = await guessInspectedOptions(inspect(view));
+  const peek = options.getValue;
   // A StatefulSet that was scaled down to one pod still has --initial-cluster, and doesn't run on the defaults.
   const defaults = view.isOnlyMember && peek('initial-cluster') === null ? ONLY_MEMBER_DEFAULTS : {};
   const getValue = (flag: string): string | null => {
     const value = peek(flag) ?? defaults[flag] ?? null;
     return value !== null && isHidden(value) ? refuse({ kind: 'hidden-setting', pod, flag }) : value;
   };
-  // A mounted script may use a boolean flag only in a rare branch, so scripts are not searched for boolean flags.
-  const { isOn } = configured ?? lookUp(view, getCommandLine(container).join(' '));
-  return {
-    getValue,
-    peek,
-    isOn,
-    require: (flag) => getValue(flag) ?? refuse({ kind: 'hidden-setting', pod, flag }),
-    isComplete: configured !== null || posix.basename(container.command?.[0] ?? '') === 'etcd',
-  };
-}
-
-function lookUp({ member, variables }: ContainerView, script: string): OptionLookup {
-  const env = [...variables].map(([name, value]) => ({ name, value: escapeDollars(value) }));
-  const plain = script.replaceAll(/\$+\(hostname\)|`hostname`/g, '$${HOSTNAME}').replaceAll(/["']/g, '');
-  return guessEtcdOptions({ name: member.container.name, env, command: [` ${plain}`] }, member.pod);
-}
-
-/** Returns the value that a script sets for the flag. If the script sets different values, the result is unknown. */
-function findFlag(view: ContainerView, script: string, flag: string): string | null {
-  const uses = script.match(new RegExp(String.raw`(?<![\w-])--?${flag}(=|[\s\\]+)\S+`, 'g')) ?? [];
-  const [value = null, other] = new Set(uses.map((use) => lookUp(view, use).getValue(flag)));
-  return other === undefined ? value : UNKNOWN_VALUE;
-}
-
-/** Returns the text of a command and of the script files that it names, without comments. */
-async function readScripts(
-  view: ContainerView,
-  command: readonly string[],
-  where: 'mounted' | 'anywhere',
-): Promise<string> {
-  const text = command.join(' ');
-  const paths = [...new Set(text.match(/(?<![^\s;&|"'])\/[^\s;&|"']+/g))];
-  const files = await Promise.all(
-    where === 'mounted'
-      ? paths.filter((path) => path.endsWith('.sh')).map((path) => readMounted(view, path))
-      : paths.map((path) => view.readFile(locate(view, path)?.path ?? path)),
-  );
-  const scripts = files.filter((file) => !file.includes('\0')).map(escapeDollars);
-  return [text, ...scripts].join('\n').replaceAll(/(^|\s)#.*/g, '$1');
+  const require = (flag: string): string => getValue(flag) ?? refuse({ kind: 'hidden-setting', pod, flag });
+  return { ...options, getValue, peek, require };
 }
 
 async function readMounted(view: ContainerView, path: string): Promise<string> {
@@ -185,8 +144,14 @@ async function readMounted(view: ContainerView, path: string): Promise<string> {
   return place === null ? '' : view.readFile(place.path);
 }
 
+interface Place {
+  readonly volume: string;
+  readonly path: string;
+  readonly isMountPoint: boolean;
+}
+
 /** Maps a path in etcd's container to the same file in the ephemeral container. Returns null if it is on no volume. */
-function locate({ member, variables }: ContainerView, pathInEtcd: string) {
+function locate({ member, variables }: ContainerView, pathInEtcd: string): Place | null {
   const places = (member.container.volumeMounts ?? [])
     .map((mount) => ({ ...mount, rest: posix.relative(posix.join('/', mount.mountPath), posix.join('/', pathInEtcd)) }))
     .filter(({ rest }) => pathInEtcd.startsWith('/') && !/^\.\.(\/|$)/.test(rest));
@@ -198,11 +163,35 @@ function locate({ member, variables }: ContainerView, pathInEtcd: string) {
   return { volume: name, path: posix.resolve(VOLUMES, name, folder, rest), isMountPoint: rest === '' };
 }
 
-function locateOnClaim(view: ContainerView, path: string) {
+function locateOnClaim(view: ContainerView, path: string | null, flag: string): Place | Refusal {
   const { name: pod, pod: object } = view.member;
+  if (path === null || isHidden(path)) return { kind: 'hidden-setting', pod, flag };
   const place = locate(view, path);
   const claim = object.spec?.volumes?.find(({ name }) => name === place?.volume)?.persistentVolumeClaim?.claimName;
-  return place !== null && claim === `${place.volume}-${pod}` ? place : refuse({ kind: 'not-on-claim', pod, path });
+  return place !== null && claim === `${place.volume}-${pod}` ? place : { kind: 'not-on-claim', pod, path };
+}
+
+function findLayout(view: ContainerView, dataDir: string | null, walDir: string | null): Layout | Refusal {
+  const data = locateOnClaim(view, dataDir, 'data-dir');
+  const wal = walDir === null ? { path: null } : locateOnClaim(view, walDir, 'wal-dir');
+  if ('kind' in data) return data;
+  return 'kind' in wal ? wal : buildLayout(data.path, wal.path, data.isMountPoint);
+}
+
+function locateData(view: ContainerView, { dataDir, walDir }: Directories): DataLocation {
+  if (dataDir.kind === 'certain' && walDir.kind === 'certain') {
+    const found = findLayout(view, dataDir.value, walDir.value);
+    return 'kind' in found ? { kind: 'unknown', candidates: [], refusal: found } : { kind: 'certain', layout: found };
+  }
+  const flag = dataDir.kind === 'certain' ? 'wal-dir' : 'data-dir';
+  const refusal: Refusal = { kind: 'hidden-setting', pod: view.member.name, flag };
+  const all = listCandidates(dataDir).flatMap((data) =>
+    listCandidates(walDir).map((wal) => findLayout(view, data, wal)),
+  );
+  const candidates = all.flatMap((found) => ('kind' in found ? [] : found));
+  const [layout] = candidates;
+  const isOnlyCandidate = layout !== undefined && all.length === 1;
+  return isOnlyCandidate ? { kind: 'guess', layout, refusal } : { kind: 'unknown', candidates, refusal };
 }
 
 async function buildClientFlags(view: ContainerView, options: Options): Promise<readonly string[]> {

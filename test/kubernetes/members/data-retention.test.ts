@@ -311,3 +311,22 @@ describe('locating the data among several containers', () => {
     expect(locateData([etcd], { initContainers: preparing })).toEqual(STAYS);
   });
 });
+
+describe('the default data directory', () => {
+  const image = 'etcd:v3.3.27';
+
+  test.each([
+    { env: [{ name: 'ETCD_NAME', value: 'store' }] },
+    { command: ['etcd', '--name', 'store'] },
+    { command: ['sh', '-c', 'NAME=store; exec etcd --name=$NAME'] },
+  ])('is named after the member: %j', (named) => {
+    expect(locateData([{ image, ...named, ...containerWithMounts('claim:/store.etcd') }])).toEqual(STAYS);
+    expect(locateData([{ image, ...named, ...containerWithMounts('claim:/default.etcd') }]).kind).toBe('lost');
+  });
+
+  test('of a member with an unknown name is unknown only if the name could select a mount', () => {
+    const unnamed = { workingDir: '/data', command: ['sh', '-c', 'exec etcd --name=$(cat /name)'] };
+    expect(locateData([{ ...unnamed, ...containerWithMounts('claim:/data', 'tls:/data/tls') }])).toEqual(STAYS);
+    expect(locateData([{ ...unnamed, ...containerWithMounts('claim:/data/default.etcd') }]).kind).toBe('unknown');
+  });
+});

@@ -26,6 +26,8 @@ test.each<[string, string | undefined]>([
   [`DIR=/a # it's not DIR=/b\ncat <<EOF\nDIR=/c\nEOF\n${START}`, '/a'],
   [`DIR=/a; if [ -d /a ]; then ${START} --name a; else ${START}; fi`, '/a'],
   [`. /library; DIR=/a; ${START}`, '/a'],
+  ['. /library; log; exec etcd --data-dir "$SET"', '/env'],
+  ['source /library; start() { exec etcd --data-dir "$SET"; }; start', '/env'],
   ['etcd --data-dir "${SET:-/a}"', '/env'],
   ['etcd --data-dir "${EMPTY:-/a}"', '/a'],
   ['etcd --data-dir "${EMPTY-/a}"', undefined],
@@ -56,6 +58,9 @@ test.each([
   `DIR=/a; unset DIR; ${START}`,
   `DIR=/a; . /library; ${START}`,
   `. /library; DIR=/a; configure; ${START}`,
+  'SET=/a; . /library; etcd --data-dir $SET',
+  '. /library; etcd --data-dir ${EMPTY:-/a}',
+  '. /library; export $(cat /file); etcd --data-dir $SET',
   `DIR=/a; export $(cat /file); ${START}`,
   `move() { DIR=/b; }; DIR=/a; move; ${START}`,
   `DIR=/a; while true; do etcd --data-dir $DIR; DIR=/b; done`,
@@ -100,4 +105,25 @@ test('the WAL directory and the config file are resolved in the same way', () =>
   const script = 'D=/a; export ETCD_CONFIG_FILE=$D/conf; exec etcd --wal-dir "${WAL:-$D/wal}"';
   const paths = getEtcdPaths({ name: 'etcd', command: ['sh', '-c', script] }, {});
   expect(paths).toEqual({ dataDir: null, walDir: '/a/wal', configFile: '/a/conf' });
+});
+
+test('with envFrom, only a name in $(…) may be a variable that the kubelet replaces', () => {
+  const envFrom = [{ secretRef: { name: 'etcd' } }];
+  const loop = 'for i in $(seq 0 $((${SIZE} - 1))); do echo $i; done';
+  expect(readDataDir(`${loop}; exec etcd --data-dir /a`, { envFrom })).toBe('/a');
+  expect(readDataDir('', { command: ['etcd', '--data-dir', '$(DIR)'], envFrom })).toBe('?');
+});
+
+test('a variable that `env` sets without a shell is read', () => {
+  expect(readDataDir('', { command: ['env', 'ETCD_DATA_DIR=/a', 'etcd'] })).toBe('/a');
+});
+
+test('pods with the same script get their own directories', () => {
+  const command = ['sh', '-c', 'etcd --data-dir /$HOSTNAME/${DIR:-default}'];
+  const read = (container: Partial<Container>, name = 'a', nodeName = 'n1') =>
+    getEtcdPaths({ name: 'etcd', command, ...container }, { metadata: { name }, spec: { nodeName } }).dataDir;
+  const ofNode = { env: [{ name: 'DIR', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }] };
+  expect([read({}), read({}, 'b')]).toEqual(['/a/default', '/b/default']);
+  expect([read(ofNode), read(ofNode, 'a', 'n2')]).toEqual(['/a/n1', '/a/n2']);
+  expect(read({ envFrom: [{ secretRef: { name: 'etcd' } }] })).toBe(`/a/${UNKNOWN_VALUE}`);
 });

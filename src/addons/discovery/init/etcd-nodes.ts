@@ -2,7 +2,8 @@ import { posix } from 'node:path';
 import type { Stored } from '../../../kubernetes/api/api.ts';
 import type { Member } from '../../../kubernetes/members/member.ts';
 import { toList, nonEmpty, parseJson, toRecord } from '../../../text/json.ts';
-import { CLIENT_PORT, LOOPBACK, parseUrls, type ClientUrl } from '../client-url.ts';
+import { isLoopback } from '../../../pods/etcd-config/hosts.ts';
+import { CLIENT_PORT, parseUrls, type ClientUrl } from '../client-url.ts';
 import type { Node } from '../../../objects/kinds.ts';
 
 /** A control-plane node that runs an etcd member. */
@@ -43,7 +44,7 @@ export const ADVERTISED_URLS_ANNOTATION = 'kubeadm.kubernetes.io/etcd.advertise-
 function getExternalUrls(etcdNode: EtcdNode): readonly ClientUrl[] {
   const advertisedUrls = parseUrls(etcdNode.member?.pod.annotations[ADVERTISED_URLS_ANNOTATION]);
   const advertised = new Set(advertisedUrls.map(({ host }) => host));
-  return getClientUrls(etcdNode).filter(({ host, hostname }) => advertised.has(host) || !LOOPBACK.test(hostname));
+  return getClientUrls(etcdNode).filter(({ host, hostname }) => advertised.has(host) || !isLoopback(hostname));
 }
 
 /** Returns the URLs on which the member listens, or none if they are unknown. */

@@ -28,7 +28,7 @@ interface Block {
 }
 
 /** The scope of a command that no other command can rely on. */
-const ISOLATED: Scope = { end: 0 };
+export const ISOLATED: Scope = { end: 0 };
 
 const CLOSERS = { if: 'fi', case: 'esac', for: 'done', while: 'done', until: 'done', '{': '}', '(': ')' };
 

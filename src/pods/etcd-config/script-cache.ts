@@ -1,0 +1,21 @@
+/* Remembers what was read from start scripts. Each review reads the pods of all members, whose scripts rarely change. */
+import { hash } from 'node:crypto';
+import { BoundedCache } from '../../concurrency/bounded-cache.ts';
+import { isScript } from '../containers.ts';
+import type { ContainerVariables } from './environment.ts';
+
+/** Enough for about a thousand pods. */
+const MAX_CHARACTERS = 1_000_000;
+
+const cache = new BoundedCache(MAX_CHARACTERS);
+
+/** Returns the result of `read`, which must depend only on the query, the command line and the variables. */
+export type ScriptCache = (query: string, read: () => string | null) => string | null;
+
+export function getScriptCache(commandLine: readonly string[], environment: ContainerVariables): ScriptCache {
+  // Plain flags are read faster than a key is computed.
+  if (!commandLine.some(isScript)) return (_query, read) => read();
+  const inputs = JSON.stringify([environment.listInputs(), commandLine.map(({ length }) => length)]);
+  const key = hash('sha256', inputs + commandLine.join(''), 'base64');
+  return (query, read) => cache.get(key + query, read);
+}
