@@ -122,7 +122,8 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'This PVC has data of ' + variables.cluster + ', which has deletion protection, and ' +
-        (!has(variables.guard.status.leader) ? 'is stopped or has no leader. ' :
+        (!has(variables.guard.status.leader) ? 'is stopped or has no leader. If etcd has lost its quorum, keep its PVCs,
+        undo any scale-down, and follow docs/repair.md#the-quorum-is-lost instead. ' :
         variables.isKeptFromCollector ? 'its member is not known to be removed from etcd. ' :
         'its namespace lacks the label by which etcd-guard is asked. ') +
         (request.userInfo.username.contains('argocd') ?
