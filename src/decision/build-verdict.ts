@@ -65,7 +65,9 @@ function buildAllowWarnings(context: RuleContext, { reason, reserve, successor }
   const mayWarnOfDataLoss = reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
   if (data.kind === 'lost' && mayWarnOfDataLoss) {
     const exception = data.viaClaimDeletion ? UNLESS_RETAINED : '';
-    warnings.push(`${getTargetName(context)} keeps its data ${data.where}: the data is deleted with the pod${exception}.`);
+    warnings.push(
+      `${getTargetName(context)} keeps its data ${data.where}: the data is deleted with the pod${exception}.`,
+    );
   }
   if (successor !== undefined) warnings.push(describeTransfer(context, successor));
   return warnings.map(toSingleLine).filter((text) => text !== '');

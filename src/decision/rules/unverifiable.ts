@@ -234,12 +234,18 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
   const queriedPods = pods.map(({ name, address }) => (address === null ? name : `${name} at ${address}`));
   const cause = hasSingleCause ? causes[0] : 'no member answers';
   const check = `check etcd's pods. If they run, check port, addresses, tls and auth in spec.members of EtcdGuard ${formatGuardName(context)}`;
-  const outcome = context.situation.isAuditMode ? '' : `, so ${getTargetName(context)} stays`;
   return {
-    why: [`etcd-guard can't reach ${formatClusterName(context)} (${cause})${outcome}.`, describeDataAtRisk(context)],
+    why: [
+      `etcd-guard can't reach ${formatClusterName(context)} (${cause})${formatStaysSuffix(context)}.`,
+      describeDataAtRisk(context),
+    ],
     next: [findHangingAdvice(context) ?? findOutOfReachAdvice(context.situation) ?? [check]],
     details: hasSingleCause ? formatNames(queriedPods) : describeSilentPods(context),
   };
+}
+
+function formatStaysSuffix({ situation: { isAuditMode, target } }: RuleContext): string {
+  return isAuditMode ? '' : `, so ${target.name} stays`;
 }
 
 function findHangingAdvice(context: RuleContext): Advice | null {

@@ -70,8 +70,7 @@ async function evaluateAndReply<Request extends object>(
 }
 
 function formatFailureDenial(error: unknown): string | null {
-  if (error instanceof OutOfTimeError)
-    return `etcd-guard ran out of time: ${error.message}. Next: retry.`;
+  if (error instanceof OutOfTimeError) return `etcd-guard ran out of time: ${error.message}. Next: retry.`;
   return error instanceof GuardSourceError ? error.message : null;
 }
 
