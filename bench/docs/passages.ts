@@ -69,11 +69,9 @@ function describeTargets({ targets }: Results): string {
 
 function describeHeadlines(clients: Clients, results: Results): string {
   const { runs } = clients;
-  const discarded = runs.filter(({ isDiscarded }) => isDiscarded).length;
   return [
     `Each figure is the mean of ${describeRuns(runs, 'headlines')} on ${describeHardware(results)}.`,
     describeSetup(clients),
-    `Of the comparison's ${runs.length} runs, ${discarded} ${discarded === 1 ? 'was' : 'were'} discarded because the machine stalled.`,
   ].join('\n');
 }
 

@@ -58,14 +58,12 @@ test("the README's ratios are those of the milliseconds that it prints", () => {
   );
 });
 
-test("the README names the comparison's etcd, the hardware, and the number of discarded runs", () => {
+test("the README names the comparison's etcd and the hardware", () => {
   const counts = { leaderChanges: 0, hurtWrites: 0, secondsWithoutWrites: 0, lostWrites: 0, membersLeftDown: 0 };
   const run = { ...counts, scenario: LOST_NODE.title, setting: 'etcd-guard', seconds: 1 } as const;
   const runs = [true, false, true].map((isDiscarded) => ({ ...run, isDiscarded }));
   const clients = { runs, etcdVersion: '3.5.30', kubernetesVersion: '1.34.3' };
-  expect(readPassage('comparison-runs', { figures: { clients } })).toMatch(
-    /2 CPUs \(Test CPU\).*etcd 3.5.30.*3 runs, 2 were discarded/s,
-  );
+  expect(readPassage('comparison-runs', { figures: { clients } })).toMatch(/2 CPUs \(Test CPU\).*etcd 3.5.30/s);
 });
 
 test('the docs list the targets that were missed, also from a saved run with a figure that is not a number', () => {
