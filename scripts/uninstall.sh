@@ -4,7 +4,7 @@
 # The script does not delete etcd's pods or their data. At the end it counts the pods that still have injected content.
 #
 # Warning: Deletion protection ends. Kubernetes then deletes the PVCs whose owner was deleted, and their data is lost.
-# Look for such PVCs first (docs/upgrading.md#uninstall).
+# Look for such PVCs first (docs/uninstall.md).
 #
 #   uninstall.sh [--keep-guards] [--dry-run]
 #

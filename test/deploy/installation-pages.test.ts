@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { readOffSwitch, readPage, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
+import { readBlocks, readOffSwitch, readPage } from '../harness/docs/installation-pages.ts';
 import { listKustomizations, readOwnObjects, ROOT } from './manifests.ts';
 
 describe('the off switch', () => {
@@ -39,7 +39,15 @@ describe('the off switch', () => {
 
 describe('the uninstall', () => {
   test('looks for deleted owners before the protection ends', () => {
-    expect(readUpgradeBlocks('Uninstall').join('')).toMatch(/^kubectl get etcdguards -A\nhelm uninstall/);
+    expect(readBlocks('docs/uninstall.md', 'Uninstall etcd-guard').join('')).toMatch(
+      /^kubectl get etcdguards -A\nkubectl patch pvc .*"ownerReferences":null.*\nhelm uninstall/,
+    );
+  });
+
+  test('keeps PVCs with the same commands as a rollback and a recovery', () => {
+    const [list, patch] = readBlocks('docs/uninstall.md', 'Uninstall etcd-guard');
+    expect(readBlocks('docs/upgrading.md', 'Stop pending deletions')).toEqual([list, patch]);
+    expect(readBlocks('docs/deletion-protection.md', 'Recover from an accidental deletion')).toContain(patch);
   });
 
   test('removes the policy that fails closed before the CRD', async () => {
@@ -53,7 +61,7 @@ test("each command that installs the chart sets the README's values", () => {
   const commands = ['README.md', 'deploy/chart/README.md', '.github/workflows/release.yml', ...pages].flatMap(
     (file) => readPage(file).match(/helm (?:install|upgrade --install) etcd-guard .*--create-namespace.*/g) ?? [],
   );
-  const values = commands[0]?.match(/--set \S+/g) ?? [];
+  const values = /^helm install .*/m.exec(readPage('README.md'))?.[0].match(/--set \S+/g) ?? [];
   expect(values).toHaveLength(3);
   expect(commands.filter((command) => !values.every((value) => command.includes(value)))).toEqual([]);
 });
@@ -62,5 +70,5 @@ test("only the pages that build from a checkout run Helm on the checkout's chart
   const pages = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' }).filter(
     (name) => name.endsWith('.md') && /helm .* deploy\/chart/.test(readPage(`docs/${name}`)),
   );
-  expect(pages.toSorted()).toEqual(['tutorial.md', 'upgrading.md']);
+  expect(pages.toSorted()).toEqual(['install/platforms.md', 'installation.md', 'tutorial.md', 'upgrading.md']);
 });

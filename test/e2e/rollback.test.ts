@@ -10,7 +10,7 @@ import {
   LAST_OF_0_4,
 } from '../harness/programs/earlier-program.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
-import { readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
+import { readBlocks, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
 import { testNightly } from '../harness/runner/once.ts';
 import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 
@@ -19,7 +19,7 @@ const LEADER_DENIED = /denied the request: .*\blead/;
 /** Auto-protect labels the first namespace `auto`. The second is labelled `enabled`. */
 const [AUTO, ENABLED] = ['shop', 'bank'];
 const [UPGRADE = ''] = readUpgradeBlocks('With Helm');
-const [UPGRADE_AGAIN = ''] = readUpgradeBlocks('What a rollback changes');
+const [UPGRADE_AGAIN = ''] = readBlocks('CHANGELOG.md', 'Rollbacks to old versions');
 
 let upgraded: UpgradedCluster;
 let cluster: AutoProtected;

@@ -16,7 +16,7 @@ import { readPage } from '../harness/docs/installation-pages.ts';
 
 const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
-/** What docs/upgrading.md calls each released revision. */
+/** What the docs call each released revision. */
 const VERSIONS = {
   [LAST_OF_0_5]: '0.5.0',
   [LAST_OF_0_4]: '0.4.1',
@@ -28,9 +28,9 @@ const VERSIONS = {
   [FIRST_CHART]: 'a 0.1 whose chart has no value `autoProtect`',
 };
 
-/** Returns the paragraph of docs/upgrading.md that says what a rollback to this revision loses. */
+/** Returns the paragraph that says what a rollback to this revision loses. */
 function readParagraph(revision: keyof typeof VERSIONS): string {
-  const paragraphs = readPage('docs/upgrading.md').split('\n\n');
+  const paragraphs = ['docs/upgrading.md', 'CHANGELOG.md'].flatMap((page) => readPage(page).split('\n\n'));
   const found = paragraphs.find((text) => text.startsWith(`**Back to ${VERSIONS[revision]}**`)) ?? '';
   return found.replaceAll('\n', ' ');
 }
@@ -57,7 +57,7 @@ test.each([
   [BEFORE_FAIL_FOR_ETCD, FIRST_DELETION_PROTECTION],
   [LAST_OF_0_1, BEFORE_FAIL_FOR_ETCD],
   [FIRST_CHART, LAST_OF_0_1],
-] as const)('docs/upgrading.md names each field that a rollback to %s removes', async (older, newer) => {
+] as const)('the docs name each field that a rollback to %s removes', async (older, newer) => {
   const lists = await Promise.all(
     CRDS.map(async (file) => listAddedFields(await readCrd(file, newer), await readCrd(file, older))),
   );
