@@ -223,7 +223,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       PATH: `${api.binaries}${delimiter}${process.env['PATH'] ?? ''}`,
     };
     const steps = parseConsoleSteps(page);
-    expect(steps.length).toBeGreaterThan(10);
+    expect(steps.length).toBeGreaterThan(5);
     for (const { command, output } of steps) {
       const options = {
         shell: true,

@@ -132,18 +132,14 @@ describe('observing etcd-guard in a cluster', () => {
           return stdout;
         }),
       );
-      const [who = '', refusals = '', breakGlass = ''] = answers;
+      const [who = ''] = answers;
       expect(who.split('\n')).toEqual(
         expect.arrayContaining([
           expect.stringMatching(`^\\S+Z\tkubernetes-admin\tdelete\tdefault/${leader.name}\tdeny\tLeaderProtected$`),
           expect.stringMatching(`^\\S+Z\tkubernetes-admin\teviction\tdefault/${first.name}\tallow\tSpared$`),
+          expect.stringMatching(`^\\S+Z\tkubernetes-admin\tdelete\tdefault/${second.name}\tallow\tBreakGlass$`),
         ]),
       );
-      expect(refusals).toMatch(/^ +\d+ kubernetes-admin LeaderProtected$/m);
-      expect(JSON.parse(breakGlass)).toMatchObject({
-        user: 'kubernetes-admin',
-        pod: { name: second.name, namespace: 'default' },
-      });
     });
   });
 

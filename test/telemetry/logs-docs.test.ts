@@ -11,7 +11,9 @@ import { deadlineReview, deleteReview, evictionReview, imageReview } from '../ha
 
 const ROOT = join(import.meta.dirname, '../..');
 const DOCS = readFileSync(join(ROOT, 'docs/observability.md'), 'utf8');
-const CATALOG = readFileSync(join(ROOT, 'docs/dev/logs.md'), 'utf8');
+const [CATALOG = '', OTHER_DECISIONS = ''] = readFileSync(join(ROOT, 'docs/dev/logs.md'), 'utf8').split(
+  '\n## Decisions about other objects\n',
+);
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
 function readSection(title: string): string {
@@ -100,12 +102,10 @@ describe('the documentation of the log', () => {
   });
 
   const logged = collectLogCalls();
-  const otherDecisions = parseRows(readSection('Decisions about other objects')).flatMap(
-    ([message, levels, , failure]) => [
-      [message, levels],
-      [failure, 'error'],
-    ],
-  );
+  const otherDecisions = parseRows(OTHER_DECISIONS).flatMap(([message, levels, , failure]) => [
+    [message, levels],
+    [failure, 'error'],
+  ]);
   const rows = [...otherDecisions, ...parseRows(CATALOG)].map(([messages, levels = '']) => ({
     messages: listQuoted(messages),
     levels: levels.split(/\W+/),

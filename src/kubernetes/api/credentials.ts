@@ -39,8 +39,8 @@ const PLUGIN_TIMEOUT_MS = 30_000;
 const RELOAD_INTERVAL_MS = 10_000;
 
 /**
- * Provides credentials through client-node: certificates, tokens and credential plugins. client-node creates a TLS
- * agent for each request. This class instead reuses its agent until the TLS options or the proxy change.
+ * Provides credentials through client-node: certificates, tokens and credential plugins. The agent, and so its open
+ * connections, are reused until the TLS options or the proxy change.
  */
 export class CredentialSource {
   readonly #access: ClusterAccess;
