@@ -416,6 +416,7 @@ function toClusterMetrics({ cluster }: ResolvedGuard, view: ClusterView, status:
     pods: cluster.pods.length,
     suspended: cluster.guard.suspended === true,
     podsLosingData: cluster.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined).length,
+    hasVolumesOfAnotherCluster: status.conditions.some(({ reason }) => reason === 'VolumesOfAnotherCluster'),
     inForce: !status.conditions.some((condition) => condition.type === 'InForce' && condition.status === 'False'),
   };
 }

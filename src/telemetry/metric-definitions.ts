@@ -100,7 +100,8 @@ export const METRICS = {
   breakGlass: {
     name: 'etcdguard_break_glass_total',
     type: 'counter',
-    summary: 'Reviews that were allowed without a check because of a break-glass annotation; dry runs are not counted.',
+    summary:
+      'Reviews of pods that were allowed without a check because of a break-glass annotation; dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
     labels: GUARD_LABELS,
   },
@@ -125,6 +126,14 @@ export const METRICS = {
     type: 'gauge',
     summary:
       'Pods that will lose their data when they terminate, because their PersistentVolumeClaim is being deleted, is lost or is gone.',
+    absent: ABSENT_UNTIL_CHECKED,
+    labels: GUARD_LABELS,
+    exportedBy: STATUS_REPLICA,
+  },
+  volumesOfAnotherCluster: {
+    name: 'etcdguard_volumes_of_another_cluster',
+    type: 'gauge',
+    summary: '1 if a pod has the data of another etcd cluster than the one with a quorum, else 0.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,

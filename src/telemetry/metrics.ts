@@ -54,6 +54,7 @@ export interface GuardGauges extends GuardRef {
   readonly inForce: boolean;
   /** The number of pods that will lose their data because their claim is terminating, lost or removed. */
   readonly podsLosingData: number;
+  readonly hasVolumesOfAnotherCluster: boolean;
 }
 
 /** The last observed state of an etcd cluster. */
@@ -84,6 +85,7 @@ export class Metrics implements EtcdRequestObserver {
   readonly #guardCounters: Counter<'namespace' | 'guard'>[] = [];
   /** Callbacks that update metrics before each scrape. */
   readonly #beforeScrape: (() => void | Promise<void>)[] = [];
+  readonly #guardInitializers: ((labels: GuardLabels) => void)[] = [];
   readonly #monotonicMs: () => number;
   /** The last observed cluster state, by guard key (`namespace/name`). */
   readonly #clusters = new Map<string, ClusterGauges>();
@@ -131,6 +133,11 @@ export class Metrics implements EtcdRequestObserver {
     this.#beforeScrape.push(update);
   }
 
+  /** Registers a callback that initializes an add-on's series for each guard that is added later. */
+  onGuardAdded(initialize: (labels: GuardLabels) => void): void {
+    this.#guardInitializers.push(initialize);
+  }
+
   /** Renders the response of `/metrics` for this Accept header. */
   async renderExposition(accept: string): Promise<Exposition> {
     for (const update of this.#beforeScrape) await update();
@@ -139,9 +146,10 @@ export class Metrics implements EtcdRequestObserver {
 
   /** Sets the per-guard gauges from `rows` at each scrape. */
   collectGuardGauges(rows: () => Iterable<GuardGauges>): void {
-    const { reservations, guardedPods, suspended, inForce, membersLosingData } = this.#metrics;
+    const { reservations, guardedPods, suspended, inForce, membersLosingData, volumesOfAnotherCluster } = this.#metrics;
+    const gauges = [reservations, guardedPods, suspended, inForce, membersLosingData, volumesOfAnotherCluster];
     this.#beforeScrape.push(() => {
-      for (const gauge of [reservations, guardedPods, suspended, inForce, membersLosingData]) gauge.reset();
+      for (const gauge of gauges) gauge.reset();
       for (const row of rows()) {
         const labels = getGuardLabels(row);
         reservations.set(labels, row.reservations);
@@ -149,6 +157,7 @@ export class Metrics implements EtcdRequestObserver {
         suspended.set(labels, row.suspended ? 1 : 0);
         inForce.set(labels, row.inForce ? 1 : 0);
         membersLosingData.set(labels, row.podsLosingData);
+        volumesOfAnotherCluster.set(labels, row.hasVolumesOfAnotherCluster ? 1 : 0);
       }
     });
   }
@@ -178,6 +187,7 @@ export class Metrics implements EtcdRequestObserver {
     for (const series of listSeries(METRICS.denials, labels)) denials.inc(series, 0);
     for (const series of listSeries(METRICS.handOffs, labels)) handOffs.inc(series, 0);
     breakGlass.inc(labels, 0);
+    for (const initialize of this.#guardInitializers) initialize(labels);
     for (const operation of OPERATIONS) {
       for (const decision of ['allow', 'deny']) {
         const requestLabels = { operation, decision, reason: 'Unverifiable', ...labels };

@@ -90,7 +90,15 @@ function allowUnguarded(operation: 'delete' | 'eviction', dryRun: boolean): void
 describe('the metrics', () => {
   test('are exactly the described ones, each with its type and a help text', async () => {
     metrics.collectGuardGauges(() => [
-      { ...GUARD, reservations: 1, pods: 3, suspended: true, inForce: true, podsLosingData: 1 },
+      {
+        ...GUARD,
+        reservations: 1,
+        pods: 3,
+        suspended: true,
+        inForce: true,
+        podsLosingData: 1,
+        hasVolumesOfAnotherCluster: false,
+      },
     ]);
     metrics.collectUnguardedPods(() => [['default', 1]]);
     metrics.collectReadiness(() => true);

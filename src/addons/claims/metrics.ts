@@ -7,7 +7,7 @@ export const metricDescriptions = {
     type: 'counter',
     summary:
       'Reviews of deletions of PersistentVolumeClaims that hold data of a protected etcd; dry runs are not counted.',
-    absent: 'Each series is absent until its first review.',
+    absent: 'Each series is absent until its first review, except for reason BreakGlass.',
     labels: {
       decision: DECISIONS,
       reason: [...REASONS, 'DataInUse', 'DeletionProtected', 'InternalError'],

@@ -40,12 +40,15 @@ export function serveKubernetes(
     'reader' | 'checkOperator' | 'recordEvent' | 'recordIncident' | 'metrics' | 'log' | 'isRecordedVolume' | 'mode'
   >,
 ) {
+  const counter = context.metrics.add(metricDescriptions).claims;
+  // The alert uses increase(), which would miss a series that starts at 1.
+  context.metrics.onGuardAdded((guard) => counter.inc({ decision: 'allow', reason: 'BreakGlass', ...guard }, 0));
   const reporter: ObjectReporter = {
     mode: context.mode,
     metrics: context.metrics,
     recordEvent: context.recordEvent,
     recordIncident: context.recordIncident,
-    counter: context.metrics.add(metricDescriptions).claims,
+    counter,
     logVerdict: (fields) => context.log.info(fields, 'decided on a claim'),
     logFailure: (fields) => context.log.error(fields, 'could not judge a claim'),
   };

@@ -27,7 +27,7 @@ export interface FileSourceContext {
   readonly connect: (settings: ConnectionSettings) => EtcdCluster;
   readonly activeMs: ActiveMs;
   /** Called with the cluster view after each complete round. */
-  readonly onView: (guard: Guard, view: ClusterView) => void;
+  readonly onView: (guard: Guard, view: ClusterView, answers: ReadonlyMap<string, Answer>) => void;
 }
 
 /** A guard loaded from a file, with its etcd connections and its ledger. */
@@ -167,7 +167,7 @@ function buildFileGuard(
           const isReliable = allAnswered || context.activeMs() - activeMsAtStart < BUSY_THRESHOLD_MS;
           const getMemberState = ledger.size > 0 && isReliable ? classifyMembers(answers, pods, guard) : null;
           const hasAnyEnded = getMemberState !== null && ledger.observe(readAt, getMemberState);
-          context.onView(guard, hasAnyEnded ? buildCurrentView(answers) : view);
+          context.onView(guard, hasAnyEnded ? buildCurrentView(answers) : view, answers);
           return hasAnyEnded;
         },
       };

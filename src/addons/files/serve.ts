@@ -1,3 +1,4 @@
+import { describeVolumesOfAnotherCluster } from '../../decision/messages/several-clusters.ts';
 import type { Guard } from '../../decision/situation.ts';
 import { formatProblem } from './document.ts';
 import { watchGuardFiles, type Fingerprints } from './file-guards.ts';
@@ -26,15 +27,19 @@ export async function serveFiles(files: readonly string[], context: Telemetry): 
    * thousands of guards.
    */
   const healthByGuard = new WeakMap<Guard, OverallHealth>();
+  const guardsWithAnotherCluster = new WeakSet<Guard>();
   const source = new FileSource(guards, {
     connect: (settings) => traces.connect(settings, metrics),
     activeMs: getProcessActiveMs,
-    onView(guard, view) {
+    onView(guard, view, answers) {
       metrics.recordCluster(guard, view);
       healthByGuard.set(guard, getOverallHealth(view));
+      const pods = Array.from(answers.keys(), (name) => ({ name }));
+      if (describeVolumesOfAnotherCluster(view, { pods, answers }) === null) guardsWithAnotherCluster.delete(guard);
+      else guardsWithAnotherCluster.add(guard);
     },
   });
-  registerMetrics(source, context);
+  registerMetrics(source, guardsWithAnotherCluster, context);
   const tasks: { stop(): void }[] = [];
   return {
     source,
@@ -51,7 +56,7 @@ export async function serveFiles(files: readonly string[], context: Telemetry): 
   };
 }
 
-function registerMetrics(source: FileSource, { metrics }: Telemetry): void {
+function registerMetrics(source: FileSource, guardsWithAnotherCluster: WeakSet<Guard>, { metrics }: Telemetry): void {
   metrics.collectGuardGauges(() =>
     source.guards.map(({ guard, ledger, loaded }) => ({
       namespace: guard.namespace,
@@ -60,6 +65,7 @@ function registerMetrics(source: FileSource, { metrics }: Telemetry): void {
       suspended: guard.suspended === true,
       inForce: true,
       podsLosingData: 0,
+      hasVolumesOfAnotherCluster: guardsWithAnotherCluster.has(guard),
       pods: Object.keys(loaded.document.spec.members.addresses).length,
     })),
   );
