@@ -26,6 +26,8 @@ interface GuardContext extends Protection {
   readonly isInjectionInstalled?: boolean;
   /** The result of `NodeCache.read` for its pods. */
   readonly nodes?: Placement['nodes'];
+  /** The result of `readLostClaims`. */
+  readonly lostClaims?: readonly string[];
 }
 
 /** The Accepted condition, which does not depend on etcd's answers. */

@@ -1,17 +1,48 @@
+import { describeHowToProtect } from '../decision/messages/deletion-protection.ts';
 import { formatNames } from '../decision/messages/format.ts';
-import type { KubernetesObject } from '../kubernetes/api/api.ts';
+import { API_TIMEOUT_MS, onApiError, type KubernetesObject } from '../kubernetes/api/api.ts';
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
-import { getDeletionProtection, listRecordedClaims } from '../kubernetes/guards/deletion-protection.ts';
+import { claimsIn } from '../kubernetes/api/resources.ts';
+import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
+import {
+  getDeletionProtection,
+  listProtectedClaims,
+  listRecordedClaims,
+} from '../kubernetes/guards/deletion-protection.ts';
+import { findManagingTool } from '../objects/managing-tool.ts';
 import { toSentence } from '../text/sentence.ts';
+import type { GuardSnapshot } from './observation.ts';
+
+/** Returns the uids of the protected claims that are known to be terminating, lost or gone. Nothing can keep those. */
+export async function readLostClaims({ object, snapshot }: ResolvedGuard): Promise<readonly string[]> {
+  if (snapshot === null) return [];
+  const reads = listProtectedClaims(object).map(async ({ name, uid }) => {
+    const claim = await snapshot.api.get(claimsIn(snapshot.guard.namespace), name, API_TIMEOUT_MS);
+    const isLost =
+      claim?.metadata.uid !== uid || claim.metadata.deletionTimestamp !== undefined || claim.status?.phase === 'Lost';
+    return isLost ? [uid] : [];
+  });
+  return (await Promise.all(reads.map((read) => read.catch(onApiError([]))))).flat();
+}
 
 /** Builds the DeletionProtected condition. Returns null unless `policy.deletionProtection` is true. */
-export function buildDeletionProtectedCondition(guard: KubernetesObject): ConditionState | null {
+export function buildDeletionProtectedCondition(
+  guard: KubernetesObject,
+  lostClaims: readonly string[] = [],
+): ConditionState | null {
   if (getDeletionProtection(guard) !== true) return null;
-  const claims = listRecordedClaims(guard).map(({ name }) => name);
-  if (claims.length === 0) {
+  const recorded = listRecordedClaims(guard);
+  if (recorded.length === 0) {
     return buildFalseCondition(
       'NoClaimRecorded',
       'deletion protection is on, but keeps nothing: no member with data on a PVC has answered',
+    );
+  }
+  const claims = recorded.filter(({ uid }) => !lostClaims.includes(uid)).map(({ name }) => name);
+  if (claims.length === 0) {
+    return buildFalseCondition(
+      'ClaimTerminating',
+      'deletion protection is on, but keeps nothing: each PVC is being deleted, is lost or is gone',
     );
   }
   return buildTrueCondition(
@@ -27,4 +58,12 @@ export function describeDeletionProtection({
   readonly conditions?: readonly Readonly<Record<'type' | 'message', string>>[] | undefined;
 }): readonly string[] {
   return conditions.flatMap(({ type, message }) => (type === 'DeletionProtected' ? toSentence(message) : []));
+}
+
+/** Returns a note if the guard has claims that deletion protection could keep, but that protection is off. */
+export function describeMissingDeletionProtection({ object, cluster }: GuardSnapshot): readonly string[] {
+  if (getDeletionProtection(object) === true || listRecordedClaims(object).length === 0) return [];
+  const { namespace, name } = cluster.guard;
+  const advice = describeHowToProtect({ namespace, name, managedBy: findManagingTool(object.metadata) });
+  return [`Deletion protection is off in this EtcdGuard. To turn it on: ${advice}.`];
 }

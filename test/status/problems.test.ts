@@ -7,11 +7,12 @@ import { parseGuardStatus } from '../../src/kubernetes/guards/guard-resource.ts'
 import { listRecordedClaims } from '../../src/kubernetes/guards/deletion-protection.ts';
 import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.ts';
 import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
+import { readLostClaims } from '../../src/status/deletion-protection.ts';
 import { buildGuardSnapshot } from '../../src/status/guard-snapshot.ts';
 import { observe } from '../../src/status/observation.ts';
 import { StatusReconciler } from '../../src/status/status-reconciler.ts';
 import { toCachedGuard, watchGuards } from '../../src/status/watched-guards.ts';
-import { Metrics } from '../../src/telemetry/metrics.ts';
+import { Metrics, type GuardGauges } from '../../src/telemetry/metrics.ts';
 import type { NewEvent } from '../../src/webhook/admission/events.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
@@ -60,6 +61,8 @@ beforeEach(async () => {
 });
 
 async function start(mode: Mode): Promise<void> {
+  let gauges: readonly GuardGauges[] = [];
+  metrics.collectGuardGauges(() => gauges);
   const guards = watchGuards(api, {
     onChanged: (guard, before) => reconciler.onGuardChanged(guard, before),
     onDeleted: (guard) => reconciler.onGuardDeleted(guard),
@@ -77,7 +80,10 @@ async function start(mode: Mode): Promise<void> {
     isInjectionInstalled: false,
     hooks: [],
     recordEvent: (event) => events.push(event),
-    onObserved: (guard, { view }) => metrics.recordCluster(guard, view),
+    onObserved(guard, observed) {
+      gauges = [{ ...guard, ...observed }];
+      metrics.recordCluster(guard, observed.view);
+    },
     onFailed: () => undefined,
   });
   guards.start();
@@ -135,11 +141,17 @@ async function expectShownEverywhere(type: string, text: string): Promise<void> 
   });
   const object = api.at('EtcdGuard', 'etcd');
   expect(toCachedGuard(object).overallHealth).toBe('trouble');
-  const resolved = await reader.resolve(object, () => 1_000);
-  const snapshot = buildGuardSnapshot({ ...resolved, namespaceGuards: [], protectionGap: null });
+  expect(await readNotes()).toContain(text);
+}
+
+/** Returns the notes of `etcd-guard status`, and expects the status page's observation to have the stored reason. */
+async function readNotes(): Promise<string> {
+  const resolved = await reader.resolve(api.at('EtcdGuard', 'etcd'), () => 1_000);
+  const lostClaims = await readLostClaims(resolved);
+  const snapshot = buildGuardSnapshot({ ...resolved, lostClaims, namespaceGuards: [], protectionGap: null });
   const source = new KubernetesSource(reader);
   const observation = await observe(snapshot, { source });
-  expect(observation.status.reason).toBe(getStatus().reason);
+  expect(observation.status.reason).toBe(getStatus().reason ?? null);
   const access = {
     namespace: 'default',
     api: null,
@@ -150,7 +162,7 @@ async function expectShownEverywhere(type: string, text: string): Promise<void> 
     close: () => undefined,
   };
   const { guards } = await readStatusReport(access, { name: 'etcd', namespace: null, via: 'auto' });
-  expect(guards[0]?.notes.join('\n')).toContain(text);
+  return guards.flatMap(({ notes }) => notes).join('\n');
 }
 
 async function holdRollout(): Promise<void> {
@@ -460,6 +472,65 @@ describe('PVCs', () => {
       message: expect.stringMatching(/keeps data-etcd-0, .* stopped or deleted$/),
     });
     expect(toCachedGuard(api.at('EtcdGuard', 'etcd')).overallHealth).toBe('fine');
+  });
+
+  test.each([
+    ['is terminating', () => api.put(claimObject('data-etcd-1', { terminating: true }))],
+    ['has lost its volume', () => api.put(claimObject('data-etcd-1', { phase: 'Lost' }))],
+  ])('are not said to be kept by deletion protection if one %s, with or without its pod', async (_, lose) => {
+    changeSpec({ policy: { deletionProtection: true } });
+    lose();
+    await advance(INTERVAL_MS);
+    const others = 'protection keeps data-etcd-0, data-etcd-2, also';
+    expect(findCondition('DeletionProtected')?.message).toContain(others);
+    expect(await readNotes()).toContain(others);
+    api.remove('Pod', 'etcd-1');
+    await advance(INTERVAL_MS);
+    expect(findCondition('DeletionProtected')?.message).toContain(others);
+  });
+
+  test('that are all terminating make DeletionProtected False', async () => {
+    changeSpec({ policy: { deletionProtection: true } });
+    for (const pod of PODS) api.put(claimObject(`data-${pod}`, { terminating: true }));
+    await advance(INTERVAL_MS);
+    await expectShownEverywhere('DeletionProtected', 'keeps nothing');
+  });
+
+  test("that can't be read are still listed under deletion protection", async () => {
+    changeSpec({ policy: { deletionProtection: true } });
+    failReads('persistentvolumeclaims', 'timeout');
+    await advance(INTERVAL_MS);
+    expect(findCondition('DeletionProtected')?.message).toContain('keeps data-etcd-0, data-etcd-1, data-etcd-2');
+  });
+
+  test.each([
+    [{}, true],
+    [{ deletionProtection: false }, true],
+    [{ deletionProtection: true }, false],
+  ])('with the policy %j get a note that deletion protection is off: %s', async (policy, hasNote) => {
+    changeSpec({ policy });
+    await advance(3_000);
+    const note = `Deletion protection is off in this EtcdGuard. To turn it on: \`kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"policy":{"deletionProtection":true}}}'\``;
+    expect((await readNotes()).includes(note)).toBe(hasNote);
+    expect(getStatus().reason).toBeUndefined();
+  });
+
+  test('without deletion protection get no command that a GitOps tool would revert', async () => {
+    const annotations = { 'argocd.argoproj.io/tracking-id': 'etcd:etcd-guard.io/EtcdGuard:default/etcd' };
+    api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, metadata: { ...guard.metadata, annotations } }));
+    const notes = await readNotes();
+    expect(notes).toContain('set spec.policy.deletionProtection: true in the manifest that Argo CD applies');
+    expect(notes).not.toContain('kubectl patch');
+  });
+
+  test('of another cluster than the one with a quorum are reported by a gauge', async () => {
+    const gauge = 'etcdguard_volumes_of_another_cluster{namespace="default",guard="etcd"}';
+    expect((await metrics.renderExposition('')).body).toContain(`${gauge} 0`);
+    etcd.member('etcd-0').isAlone = true;
+    etcd.stop('etcd-2');
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBe('VolumesOfAnotherCluster');
+    expect((await metrics.renderExposition('')).body).toContain(`${gauge} 1`);
   });
 
   test.each(['runs again', 'is stopped'])(

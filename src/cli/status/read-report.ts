@@ -5,7 +5,7 @@ import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { hasNoAnswers, overrideIfUnprotected, type DryRunResult } from '../../status/dry-run.ts';
 import { describeNoAnswers, observe, type GuardSnapshot, type Observation } from '../../status/observation.ts';
-import { describeDeletionProtection } from '../../status/deletion-protection.ts';
+import { describeDeletionProtection, describeMissingDeletionProtection } from '../../status/deletion-protection.ts';
 import { getRecordedMode, MODE_NAMES, toAuditCondition } from '../../status/mode.ts';
 import { describeProblems } from '../../status/problems.ts';
 import { describeWeaknesses } from '../../status/weaknesses.ts';
@@ -103,6 +103,7 @@ async function readGuardReport(
     ...describeProblems(report.item.status),
     ...listSpecNotes(isAuditMode ? toAuditCondition(snapshot.accepted) : snapshot.accepted),
     ...describeDeletionProtection(report.item.status),
+    ...describeMissingDeletionProtection(snapshot),
   ];
   const trial = buildTrialReport(snapshot.object, { isAuditMode, guardCount });
   return { ...report, item: { ...report.item, ...(trial !== null && { trial }) }, notes };

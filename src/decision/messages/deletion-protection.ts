@@ -1,7 +1,7 @@
 import type { Advice } from '../../text/denial.ts';
 import type { Evidence } from '../situation.ts';
 
-/** An EtcdGuard with `policy.deletionProtection: true`. */
+/** The EtcdGuard whose `policy.deletionProtection` a message is about. */
 export interface DeletionProtector {
   readonly namespace: string;
   readonly name: string;
@@ -17,8 +17,19 @@ export function buildUnprotectAdvice({ namespace, name, managedBy }: DeletionPro
     managedBy === null ? '' : ` (${managedBy} manages the EtcdGuard: set the field there, in an earlier commit)`;
   return [
     `if you mean to delete the data, turn deletion protection off${how}, and on again afterwards if you keep this etcd`,
-    `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"policy":{"deletionProtection":false}}}'`,
+    formatPatchCommand(namespace, name, false),
   ];
+}
+
+/** Returns the step that turns deletion protection on. */
+export function describeHowToProtect({ namespace, name, managedBy }: DeletionProtector): string {
+  return managedBy === null
+    ? `\`${formatPatchCommand(namespace, name, true)}\``
+    : `set spec.policy.deletionProtection: true in the manifest that ${managedBy} applies`;
+}
+
+function formatPatchCommand(namespace: string, name: string, isOn: boolean): string {
+  return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"policy":{"deletionProtection":${isOn}}}}'`;
 }
 
 /** Returns the command after which the garbage collector no longer wants these claims. */

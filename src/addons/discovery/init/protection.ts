@@ -1,5 +1,7 @@
+import { describeHowToProtect } from '../../../decision/messages/deletion-protection.ts';
 import { MAY_RUN_ELSEWHERE } from '../../../decision/messages/out-of-reach.ts';
 import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
+import { getClaimNames } from '../../../kubernetes/members/claims.ts';
 import { describeCrowdedNode, describeEphemeralData, type NodeCache } from '../../../status/placement.ts';
 import type { Json } from '../../../text/json.ts';
 import { CLIENT_PORT, findClientUrl, listensOnlyLocally } from '../client-url.ts';
@@ -46,7 +48,11 @@ export async function proposeProtection(
     const weaknesses = await describePlacement(cluster, cluster.members.length, nodeCache);
     return {
       objects: [],
-      notes: [`EtcdGuard ${existingGuard} already selects its pods`, ...weaknesses],
+      notes: [
+        `EtcdGuard ${existingGuard} already selects its pods`,
+        ...describeUnprotectedClaims(cluster, namespace, existingGuard),
+        ...weaknesses,
+      ],
     };
   }
   if (namespace.guards.some(({ name }) => name === cluster.name) && existingGuard === undefined) {
@@ -69,12 +75,28 @@ export async function proposeProtection(
     ...warnOfVotersWithoutPod(testResult, policy.size, cluster.members.length),
     ...policy.notes,
     ...kept.notes,
+    ...describeUnprotectedClaims(cluster, namespace, cluster.name),
     ...(await describePlacement(cluster, policy.size, nodeCache)),
   ];
   const budgets = await readDisruptionBudgets(reader, namespace.name);
   const budget = budgets && buildBudget(cluster, policy.size, budgets);
   if (budget === null) return { objects, notes };
   return { objects: [budget, ...objects], notes: [...notes, BUDGET_NOTE] };
+}
+
+/** Returns a note if the members have PVCs, and the EtcdGuard of this name will have no deletion protection. */
+function describeUnprotectedClaims(
+  { namespace, members }: DiscoveredCluster,
+  { guards }: EtcdNamespace,
+  name: string,
+): readonly string[] {
+  const existing = guards.find((guard) => guard.name === name);
+  const claims = members.flatMap((member) => getClaimNames(member.pod, findClientUrl(member)?.port ?? CLIENT_PORT));
+  if (claims.length === 0 || existing?.spec.policy.deletionProtection === true) return [];
+  const when = existing === undefined ? ' after you apply this' : '';
+  return [
+    `deletion protection is off for its PVCs. To turn it on${when}: ${describeHowToProtect({ namespace, name, managedBy: null })}`,
+  ];
 }
 
 /** Where etcd did not answer, its intended `size` has to tell. */

@@ -156,6 +156,19 @@ describe('etcd-guard init', () => {
     expect(JSON.stringify(await runWith(false))).not.toContain('deletionProtection');
   });
 
+  test.each([
+    ['no EtcdGuard', [], 'etcd'],
+    ['it turned off', [guardObject({ spec: { policy: { deletionProtection: false } } })], 'etcd'],
+    ['an EtcdGuard of another name', [guardObject({ name: 'other' })], 'other'],
+    ['it turned on', [guardObject({ spec: { policy: { deletionProtection: true } } })], undefined],
+  ])('says how to turn deletion protection on only where it is off, for PVCs with %s', async (_, guards, name) => {
+    const { out, err } = await run(
+      new FakeKubernetes(podObject('etcd-0', { spec: claimingSpec('etcd-0') }), ...guards),
+    );
+    expect(/deletion protection is off.*kubectl patch etcdguard (\w+) -n default .*:true/.exec(err)?.[1]).toBe(name);
+    expect(out.includes('deletionProtection')).toBe(name === undefined);
+  });
+
   test('prints the port when it is not the default', async () => {
     const kubernetes = new FakeKubernetes(...buildPods(PLAIN_FLAGS.replace(':2379', ':4001')));
     expect((await run(kubernetes)).out).toContain('  members:\n    port: 4001\n');
