@@ -13,6 +13,7 @@ test.each<[string, Setting, string]>([
   ['a member outside the StatefulSet', { outsider: 'responds' }, 'http://other-0'],
   ['such a member, while its own are down', { outsider: 'responds', crashing: ['kv-0', 'kv-1', 'kv-2'] }, 'other-0'],
   ['a wrong password', { loginProblem: 'rejected' }, 'etcdserver: authentication failed'],
+  ['a policy for the real image', { admittedImages: /:v3$/ }, 'exempt the image example.com/etcd:-stopped-by-restore'],
   ['no password', { loginProblem: 'missing' }, '--password-file'],
 ])('%s is rejected before the stop, even with --force', async (_, setting, text) => {
   const world = new World(setting);
@@ -105,4 +106,18 @@ test('a source under writes is rejected before the stop if no pod has room to re
 test('a healthy etcd whose root has no password is not stopped without --force', async () => {
   const world = new World({ loginProblem: 'certificate-only' });
   expect([(await runCommand(world, FROM_MEMBER, { force: false })).exitCode, world.stops]).toEqual([1, 0]);
+});
+
+test.each([
+  [/./, 'example.com/etcd:-stopped-by-restore', false],
+  [/:\w[\w.-]*$/, 'example.com/etcd:stopped-by-restore', true],
+])('if admission accepts %s, a restore and its undo stop etcd with %s', async (admittedImages, image, isWarned) => {
+  const world = new World({ admittedImages });
+  for (const task of [FROM_MEMBER, { kind: 'undo' } as const]) {
+    const images: string[] = [];
+    const after = ({ name }: Call) => void (name === 'stop kv-1' && images.push(world.getPod('kv-1').image));
+    const { exitCode, said } = await runCommand(world, task, { after });
+    expect([exitCode, images]).toEqual([0, [image]]);
+    expect(/slow registry.*All members will be stopped/s.test(said)).toBe(isWarned);
+  }
 });

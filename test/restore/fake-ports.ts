@@ -197,6 +197,7 @@ class FakeRun {
       deletePod: (member) => this.#inPod('deletePod', member, ({ name }) => world.replacePod(name)),
       setImage: (member, image, mode) =>
         this.#inPod(mode ?? (image === IMAGE ? 'start' : 'stop'), member, (pod) => {
+          if (world.setting.admittedImages?.test(image) === false) throw new Error('denied by the policy');
           if (mode === 'dry-run') return;
           pod.image = image;
           if (image === IMAGE) world.start(pod);

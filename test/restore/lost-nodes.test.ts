@@ -18,7 +18,7 @@ test('the listing shows the survivor, and the steps for both lost nodes, the sav
   expect(exitCode).toBe(0);
   expect(said).toMatch(/^kv-0 +4 .*\nkv-1 .*not read.*\nkv-2 .*not read/m);
   expect(said).toMatch(
-    /newer writes.*Power off node-of-kv-1, node-of-kv-2.*--from kv-0 --save.*delete pvc data-kv-1 data-kv-2.*delete pod kv-1 kv-2.*--from kv-0$/ms,
+    /newer writes.*Power off node-of-kv-1, node-of-kv-2.*--from kv-0 --save.*delete pvc data-kv-1.*delete pvc data-kv-2.*delete pod .*kv-1.*delete pod .*kv-2.*--from kv-0$/ms,
   );
   expect(said).not.toMatch(/(delete|taint) node/);
 });
@@ -27,11 +27,11 @@ test('a restore prints the same steps, and changes nothing', async () => {
   const world = loseTwo();
   const { exitCode, said } = await runCommand(world, FROM_MEMBER);
   expect([exitCode, world.stops]).toEqual([1, 0]);
-  expect(said).toContain('delete pvc data-kv-1 data-kv-2');
+  expect(said).toMatch(/delete pvc data-kv-1.*delete pvc data-kv-2/s);
 });
 
 test('a volume is to be replaced if its Node was deleted, but not if its pod only lacks a node', async () => {
-  expect((await runCommand(loseTwo('deleted'), LIST)).said).toContain('delete pvc data-kv-1 data-kv-2');
+  expect((await runCommand(loseTwo('deleted'), LIST)).said).toMatch(/delete pvc data-kv-1.*delete pvc data-kv-2/s);
   const { said } = await runCommand(loseTwo('unschedulable'), LIST);
   expect(said).toMatch(/0\/1 nodes are available.*#no-spare-node/s);
   expect(said).not.toContain('delete');
@@ -81,9 +81,38 @@ describe.each([
 
   test('a restore from a snapshot prints the deletions, and no save that would fail', async () => {
     const { said } = await runCommand(loseData(), FROM_FILE);
-    expect(said).toMatch(/the only copy.*delete pvc data-kv-1 data-kv-2.*--snapshot last-night.db/s);
+    expect(said).toMatch(/the only copy.*delete pvc data-kv-1.*delete pvc data-kv-2.*--snapshot last-night.db/s);
     expect(said).not.toContain('--save');
   });
+});
+
+describe('if the only member within reach can not be read', () => {
+  function loseSandbox(): World {
+    const world = new World({ silent: ['kv-0'], hasNoScratchPod: true });
+    for (const pod of ['kv-1', 'kv-2']) world.loseNode(pod);
+    return world;
+  }
+
+  test.each([LIST, FROM_MEMBER])('%j prints how to get it read, and no deletion', async (task) => {
+    const { said } = await runCommand(loseSandbox(), task);
+    expect(said).toMatch(/kv-0 was not read and may be empty.*permission to create pods.*--snapshot FILE/s);
+    expect(said).not.toContain('delete');
+  });
+
+  test('a restore from a snapshot saves its files before the deletions', async () => {
+    expect((await runCommand(loseSandbox(), FROM_FILE)).said).toMatch(/the only copy.*--from kv-0 --save.*delete pvc/s);
+  });
+});
+
+test.each([
+  ['has data', OLD, true],
+  ['is empty', EMPTY, false],
+])('after nodes are lost during a restore, deletions depend on a stopped survivor that %s', async (_, data, deletes) => {
+  const world = loseTwo();
+  world.annotations = { 'etcd-guard.io/restore': 'swap 1 kv-0' };
+  world.write(Object.assign(world.getPod('kv-0'), { isRunning: false }), data);
+  for (const task of [FROM_MEMBER, { kind: 'undo' } as const])
+    expect((await runCommand(world, task)).said.includes('delete pvc')).toBe(deletes);
 });
 
 test('a quorum of empty members is not taken for the cluster whose data is on a lost node', async () => {

@@ -4,18 +4,22 @@ import { buildScratchPod } from '../../src/restore/plan/containers.ts';
 import {
   comesBackTheSame,
   findEtcd,
-  getStopImage,
+  getStopImages,
   isInLongBackOff,
   listClaimsWithoutPod,
 } from '../../src/restore/plan/members.ts';
 import { buildClaim, buildMember, buildStatefulSet } from './objects.ts';
 
+const ZEROS = `@sha256:${'0'.repeat(64)}`;
+
 test.each([
-  ['example.com:5000/etcd', 'example.com:5000/etcd:stopped-by-restore'],
-  ['example.com/etcd:v3', 'example.com/etcd:stopped-by-restore'],
-  ['example.com/etcd:v3@sha256:ab', `example.com/etcd:v3@sha256:${'0'.repeat(64)}`],
-])('%s is stopped by %s', (image, stopImage) => {
-  expect(getStopImage(image)).toBe(stopImage);
+  ['', ':-stopped-by-restore', ':stopped-by-restore'],
+  [':v3', ':-stopped-by-restore', ':stopped-by-restore'],
+  ['@sha256:ab', `:-stopped-by-restore${ZEROS}`, ZEROS],
+  [':v3@sha256:ab', `:-stopped-by-restore${ZEROS}`, `:v3${ZEROS}`],
+])('an image that ends in "%s" is stopped by %s, or else by %s', (version, invalid, missing) => {
+  const name = 'example.com:5000/etcd';
+  expect(getStopImages(name + version)).toEqual({ invalid: name + invalid, missing: name + missing });
 });
 
 const PLAIN = { member: buildMember(), set: buildStatefulSet(), claim: buildClaim('kv-0') };

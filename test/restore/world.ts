@@ -38,6 +38,8 @@ export interface Setting {
   /** A further member, which is not in the StatefulSet. */
   readonly outsider?: 'responds' | 'is dead' | 'is of another cluster';
   readonly version?: string;
+  /** An admission policy rejects all other image names. */
+  readonly admittedImages?: RegExp;
 }
 
 export interface FakePod {

@@ -121,19 +121,26 @@ export function listClaimsWithoutPod(
 }
 
 /**
- * Returns an image name that does not exist. The kubelet stops a container whose image changes, and then can't start
- * the new image. If the real image has a digest, so does this one, because an admission policy may require it.
+ * Returns the image names that stop a member. The kubelet stops a container whose image changes, and then can't start
+ * the new image. If the real image has a digest, so do these, because an admission policy may require it.
  */
-export function getStopImage(image: string): string {
-  if (image.includes('@')) return image.replace(/@.*/, `@sha256:${'0'.repeat(64)}`);
-  return `${image.replace(/:[^:/]+$/, '')}:stopped-by-restore`;
+export function getStopImages(image: string) {
+  const tagged = image.replace(/@.*/, '');
+  const repository = tagged.replace(/:[^:/]+$/, '');
+  const digest = tagged === image ? '' : `@sha256:${'0'.repeat(64)}`;
+  return {
+    /** A tag can't begin with a dash, so the kubelet reports InvalidImageName without contacting a registry. */
+    invalid: `${repository}:-stopped-by-restore${digest}`,
+    /** For admission policies that reject an invalid name. The kubelet tries to pull this image. */
+    missing: digest === '' ? `${repository}:stopped-by-restore` : `${tagged}${digest}`,
+  };
 }
 
 /** True if waiting for the kubelet's back-off would take longer than recreating the pod. */
 export function isInLongBackOff(member: Member): boolean {
   const { state, restartCount = 0 } = getStatus(member) ?? {};
   const { reason, message = '' } = state?.waiting ?? {};
-  // The restart count is checked too, because the nonexistent image causes its own back-off, without restarts.
+  // The restart count is checked too, because a missing image causes its own back-off, without restarts.
   return restartCount > 2 && reason === 'CrashLoopBackOff' && !/back-off [12]?\ds /.test(message);
 }
 

@@ -1,7 +1,7 @@
 /* Tells the user how to get a running pod for each member, which a restore needs. Commands are printed, never run. */
 import { truncateLine } from '../../text/sanitize.ts';
 import { quoteForShell } from '../../text/shell.ts';
-import type { Cause, DeadClaim, LostNode, Unreachable } from './unreachable.ts';
+import type { Cause, LostNode, Unreachable } from './unreachable.ts';
 
 /** The values from which printed commands are built. */
 export interface Target {
@@ -22,8 +22,8 @@ export interface Recovery {
   readonly isParallel: boolean;
   /** A quorum without data may have been bootstrapped by new, empty members. */
   readonly quorum: 'with-data' | 'empty' | 'none';
-  /** The member whose data is saved first. Null if no reachable member has data. */
-  readonly survivor: { readonly pod: string; readonly file: string } | null;
+  /** The member whose data is saved first. Null if no reachable member has data. If it was not read, it may be empty. */
+  readonly survivor: { readonly pod: string; readonly file: string; readonly isUnread: boolean } | null;
   /** True if the user has a file to restore from. */
   readonly hasSnapshot: boolean;
   /** True if the user asked for a restore or an undo, and false for the listing. */
@@ -55,12 +55,14 @@ export function formatRecovery(recovery: Recovery, target: Target): string {
 
 /** Deletions are printed only if etcd is down, and there is data to restore it from. */
 function describeWayOut(recovery: Recovery, target: Target): string[] {
-  const { quorum, survivor, hasSnapshot } = recovery;
+  const { unreachable, quorum, survivor, hasSnapshot } = recovery;
   if (quorum === 'with-data') return describeWithQuorum(recovery, target);
   const warning =
     quorum === 'empty'
       ? ['', 'The members that respond have a quorum, but no data. They may have bootstrapped a new, empty cluster.']
       : [];
+  if (survivor?.isUnread && !hasSnapshot && unreachable.some(hasDeadClaims))
+    return [...warning, ...describeUnreadSurvivor(recovery, survivor.pod, target)];
   const hasSource = survivor !== null || hasSnapshot;
   return [...warning, ...(hasSource ? describeRestore(recovery, target) : describeWithoutSource(recovery, target))];
 }
@@ -84,8 +86,8 @@ function describeWithQuorum({ unreachable, isRequested, nextOptions }: Recovery,
 }
 
 function describeRestore(recovery: Recovery, target: Target): string[] {
-  const { unreachable, nextOptions } = recovery;
-  const keepsVolumes = unreachable.every(({ deadClaims }) => deadClaims.length === 0);
+  const { unreachable, survivor, hasSnapshot, nextOptions } = recovery;
+  const keepsVolumes = !unreachable.some(hasDeadClaims);
   return [
     ...describeRisk(recovery),
     '',
@@ -97,6 +99,24 @@ function describeRestore(recovery: Recovery, target: Target): string[] {
       ...describeSpareNodes(unreachable),
       `When all pods have been scheduled, ${keepsVolumes ? 'etcd may recover by itself. If it does not, ' : ''}run:\n     ${target.formatCommand(...nextOptions)}`,
     ]),
+    ...(keepsVolumes || hasSnapshot || survivor === null
+      ? []
+      : [`   If the new members have overwritten the data of ${survivor.pod} by then, restore with --snapshot ${survivor.file} instead.`]),
+  ];
+}
+
+function describeUnreadSurvivor(recovery: Recovery, pod: string, target: Target): string[] {
+  const { unreachable, isRequested, nextOptions } = recovery;
+  return [
+    '',
+    `Warning: ${pod} was not read and may be empty, so ${listPods(unreachable)} may have the only copy. Keep all PVCs.`,
+    'If you can bring a lost node back, do that. Otherwise, the remaining steps:',
+    ...numberSteps([
+      `Fix what kept ${pod} from being read. A member that does not respond is read in a temporary pod, which needs\n   the permission to create pods, and a node with room. If etcd requires authentication, add --password-file.`,
+      `Run this command again:\n     ${target.formatCommand(...(isRequested ? nextOptions : []))}`,
+    ]),
+    '',
+    `If you have a snapshot that you know to be good, this command prints the steps to restore it:\n     ${target.formatCommand('--snapshot', 'FILE')}`,
   ];
 }
 
@@ -120,6 +140,10 @@ function describeWithoutSource(recovery: Recovery, target: Target): string[] {
 
 function numberSteps(steps: readonly string[]): string[] {
   return steps.map((step, index) => `${index + 1}. ${step}`);
+}
+
+function hasDeadClaims({ deadClaims }: Unreachable): boolean {
+  return deadClaims.length > 0;
 }
 
 function listPods(members: readonly Unreachable[]): string {
@@ -146,7 +170,7 @@ function describeMember({ pod, cause, deadClaims, uncheckedClaims }: Unreachable
 function describeRisk({ unreachable, survivor }: Recovery): string[] {
   const members = unreachable.filter(({ deadClaims }) => deadClaims.some(({ volume }) => volume !== null));
   if (members.length === 0) return [];
-  const writes = survivor === null ? 'the only copy of all writes since the snapshot' : 'newer writes';
+  const writes = survivor === null || survivor.isUnread ? 'the only copy of all writes since the snapshot' : 'newer writes';
   return [
     '',
     `Warning: the volumes of ${listPods(members)} were not read, and may hold ${writes}. A restore loses those writes.`,
@@ -179,7 +203,7 @@ function describeCommands({ isParallel, survivor }: Recovery, moved: readonly Un
     ...(survivor === null ? [] : [`save the data of ${survivor.pod}, because new, empty members could outvote it`]),
     ...(isParallel ? [] : ['recreate the StatefulSet so that it creates all its pods at once, keeping pods and PVCs']),
     ...(listLostNodes(moved).length > 0 ? ["delete etcd's pods on the lost nodes, so that they start elsewhere"] : []),
-    ...(moved.some(({ deadClaims }) => deadClaims.length > 0)
+    ...(moved.some(hasDeadClaims)
       ? ['replace the PVCs named above with empty ones. Their PersistentVolumes are retained']
       : []),
   ];
@@ -201,30 +225,35 @@ function listOrderCommands({ kubectl, name, run }: Target): string[] {
   ];
 }
 
+/**
+ * Any time may pass between these commands, and a member may start on another node meanwhile: a pod without a node
+ * doesn't hold its PVC, and Kubernetes removes the pods of a deleted Node. So pods are selected by name and node.
+ */
 function listDeletions(unreachable: readonly Unreachable[], { kubectl }: Target): string[] {
-  const claims: readonly DeadClaim[] = unreachable.flatMap(({ deadClaims }) => deadClaims);
-  const pods = unreachable.flatMap(({ pod, cause, deadClaims }) =>
-    cause.kind === 'node-lost' || (cause.kind === 'unschedulable' && deadClaims.length > 0) ? pod : [],
+  const claims = unreachable.flatMap(({ deadClaims }) => deadClaims);
+  const claimNames = claims.map(({ name }) => quoteForShell(name));
+  const volumeNames = claims.flatMap(({ volume }) => (volume === null ? [] : quoteForShell(volume.name)));
+  const onLostNodes = unreachable.flatMap(({ pod, cause }) =>
+    cause.kind === 'node-lost' ? selectPod(pod, cause.node.name) : [],
   );
-  const claimNames = claims.map(({ name }) => name);
-  const format = (verb: string, names: readonly string[], flags = ''): string[] =>
-    names.length === 0 ? [] : [[kubectl, verb, ...names.map(quoteForShell), flags].join(' ').trimEnd()];
-  const breakGlass = "etcd-guard.io/break-glass='the node or volume is lost'";
-  // Delete the pods last. Otherwise the replacement pods would use the old PVCs again.
+  const retain = `-p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`;
+  const breakGlass = "--overwrite etcd-guard.io/break-glass='the node or volume is lost'";
   return [
-    ...format(
-      'patch pv',
-      claims.flatMap(({ volume }) => volume?.name ?? []),
-      `-p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`,
-    ),
-    ...format(
-      'annotate --overwrite',
-      [...claimNames.map((name) => `pvc/${name}`), ...pods.map((pod) => `pod/${pod}`)],
-      breakGlass,
-    ),
-    ...format('delete pvc', claimNames, '--ignore-not-found --wait=false'),
-    ...format('delete pod', pods, '--force --ignore-not-found --wait=false'),
-  ];
+    ...(volumeNames.length === 0 ? [] : [`patch pv ${volumeNames.join(' ')} ${retain}`]),
+    ...(claimNames.length === 0 ? [] : [`annotate pvc ${claimNames.join(' ')} ${breakGlass}`]),
+    ...onLostNodes.map((pod) => `annotate ${pod} ${breakGlass}`),
+    // One command for each PVC, so that repeating a failed command does not delete another member's new PVC.
+    ...claimNames.map((name) => `delete pvc ${name} --ignore-not-found --wait=false`),
+    // Delete the pods last. Otherwise the replacement pods would use the old PVCs again.
+    ...onLostNodes.map((pod) => `delete ${pod} --force --wait=false`),
+    // Older versions of Kubernetes create a missing PVC only together with a new pod.
+    ...unreachable.filter(hasDeadClaims).map(({ pod }) => `delete ${selectPod(pod, '')} --wait=false`),
+  ].map((command) => `${kubectl} ${command}`);
+}
+
+/** An empty node name selects the pod only while it is not scheduled. */
+function selectPod(name: string, node: string): string {
+  return `pod --field-selector ${quoteForShell(`metadata.name=${name},spec.nodeName=${node}`)}`;
 }
 
 /** A network volume may stay attached to the lost node. The taint detaches it, but affects every workload there. */

@@ -26,7 +26,7 @@ export type Refusal =
   | { readonly kind: 'loopback-peer' | 'same-peer'; readonly pod: string; readonly url: string }
   | { readonly kind: 'missing-program'; readonly image: string; readonly program: string }
   | { readonly kind: 'other-version'; readonly tools: string; readonly etcd: string }
-  | { readonly kind: 'no-image'; readonly pod: string; readonly image: string; readonly detail: string }
+  | { readonly kind: 'no-image' | 'stop-rejected'; readonly pod: string; readonly image: string; readonly detail: string }
   | { readonly kind: 'no-data'; readonly source: string }
   | { readonly kind: 'bad-source' | 'needs-login'; readonly source: string; readonly detail: string }
   | { readonly kind: 'doubts'; readonly doubts: readonly Doubt[] }
@@ -69,7 +69,6 @@ export function refuse(refusal: Refusal): never {
 
 // oxlint-disable-next-line complexity -- one case for each refusal
 export function formatRefusal(refusal: Refusal, target: Target): string {
-  const { kubectl, name } = target;
   switch (refusal.kind) {
     case 'unfinished':
       return 'an earlier run has to be finished first';
@@ -100,19 +99,22 @@ Enlarge these PVCs, or delete what earlier restores have left on them: docs/repa
       return formatFullVolume(refusal, target);
     case 'over-quota':
       return `the source has ${formatBytes(refusal.sourceBytes)}, but the --quota-backend-bytes of ${refusal.pod} is ${formatBytes(refusal.quotaBytes)}. The restored etcd would raise NOSPACE and take no writes.
-Raise --quota-backend-bytes (ETCD_QUOTA_BACKEND_BYTES) in the StatefulSet, replace the pods, and run this command again`;
+Raise --quota-backend-bytes (ETCD_QUOTA_BACKEND_BYTES) in the template.
+${formatTemplateChange(target)}`;
     case 'wrong-login':
       return `${refusal.pod} has rejected the user or the password. etcd says: ${refusal.detail}
 Check --user, which needs the role root, and the first line of --password-file. If root has no password, leave both out`;
     case 'force-new-cluster':
-      return `${refusal.pod} would drop the other members by --force-new-cluster. Take that out of the template, and replace the pod`;
+      return `${refusal.pod} would drop the other members by --force-new-cluster. Take that out of the template.
+${formatTemplateChange(target)}`;
     case 'removes-member':
       return `${refusal.pod} has a preStop hook that would remove it from etcd, and it may then delete its data.
-Take the hook out of the template (Bitnami's chart: removeMemberOnContainerTermination=false), and wait for the rollout`;
+Take the hook out of the template (Bitnami's chart: removeMemberOnContainerTermination=false).
+${formatTemplateChange(target)}`;
     case 'restores-itself':
       return `${refusal.pod} has ETCD_DISASTER_RECOVERY on, so it replaces its data when it starts without a quorum.
-Save a member's data with --from POD --save FILE. Then turn that off, which can restart all members, and replace the pods:
-  ${kubectl} set env statefulset/${name} ETCD_DISASTER_RECOVERY=no`;
+Save a member's data with --from POD --save FILE. Then set ETCD_DISASTER_RECOVERY=no in the template.
+${formatTemplateChange(target)}`;
     case 'hidden-setting':
       return `${refusal.pod} does not show etcd's --${refusal.flag}. Add it at the end of the command: -- --${refusal.flag}=VALUE`;
     case 'not-on-claim':
@@ -129,7 +131,12 @@ Save a member's data with --from POD --save FILE. Then turn that off, which can 
       return `--tools-image has etcd ${refusal.tools}, but the members run ${refusal.etcd}. Name an image of their version`;
     case 'no-image':
       return `${refusal.pod} can't get the image ${refusal.image} (${refusal.detail}), so it could not start again.
-Put the image back into the registry (the kubelet asks again within five minutes), or give the template one that can be pulled and replace the pods`;
+Put the image back into the registry (the kubelet asks again within five minutes), or give the template one that can be pulled.
+${formatTemplateChange(target)}`;
+    case 'stop-rejected':
+      return `the image of ${refusal.pod} can't be changed, which is how this command stops etcd: ${refusal.detail}
+If an admission policy denies that, exempt the image ${refusal.image} from the policy.
+If etcd-guard denies it, suspend the EtcdGuard until the restore is done`;
     case 'no-data':
       return `${refusal.source} has no data that can be read. To see what each volume holds, run: ${target.formatCommand()}`;
     case 'bad-source':
@@ -150,6 +157,13 @@ If the restore saved .tar files, run --undo in their directory. Otherwise ${refu
   }
 }
 
+/** A rollout can delete a healthy member while another is down, and nothing denies that in audit mode. */
+function formatTemplateChange({ kubectl, name }: Target): string {
+  return `Before you change the template, turn off rolling updates, which could restart the last healthy members:
+  ${kubectl} patch statefulset ${name} -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'
+After the change, replace the pods one at a time, and run this command again: docs/restore.md#change-the-pod-template`;
+}
+
 function formatShortage({ pod, freeBytes, neededBytes }: Shortage): string {
   return `  ${pod} has ${formatBytes(freeBytes)} free, and needs at least ${formatBytes(neededBytes)}`;
 }
@@ -165,8 +179,8 @@ function formatFullVolume(
   const copy = `files-of-${pod}`;
   return `the volume of ${pod} is full, and this command needs 3 MiB on it for its tools. Enlarge the PVC, and run this command again.
 If you can't, these commands download the member's files through a second pod:
-  ${kubectl} debug ${pod} --copy-to=${copy} --same-node --keep-init-containers=false --profile=${isNonRoot ? 'restricted' : 'baseline'} --container=${container} --image=${quoteForShell(busyboxImage)} -- /bin/busybox sleep 3600 &&
-  ${kubectl} wait --for=condition=Ready pod/${copy} &&
+  ${kubectl} debug ${pod} --copy-to=${copy} --same-node --keep-init-containers=false --profile=${isNonRoot ? 'restricted' : 'baseline'} --container=${container} --image=${quoteForShell(busyboxImage)} -- /bin/busybox sleep 999999999 &&
+  ${kubectl} wait --for=condition=Ready pod/${copy} --timeout=10m &&
   ${kubectl} exec ${copy} -c ${container} -- /bin/busybox tar -c ${mountPaths.map(quoteForShell).join(' ')} >${pod}-${run}.tar &&
   ${kubectl} delete pod ${copy} --now
 --snapshot restores the file member/snap/db from that archive, without the latest writes, which are in the WAL`;

@@ -1,10 +1,13 @@
 /* Prints the listing, and the recovery steps when a run can't open every volume. */
 import { ExpectedError } from '../../text/error.ts';
+import { locateOriginal } from '../plan/folders.ts';
 import { findRestoreToUndo } from '../plan/next-step.ts';
 import { formatRecovery, type Recovery } from '../plan/recovery-steps.ts';
 import { refuse } from '../plan/refusals.ts';
 import { formatDoubts, hasData, listDoubts, mayServeData, recommendSource, type Contents } from '../plan/source.ts';
 import { askMember } from './ask.ts';
+import type { Volume } from './ports.ts';
+import { readFiles } from './replay.ts';
 import type { Session } from './session.ts';
 import { surveyVolumes, type Survey } from './survey.ts';
 
@@ -44,6 +47,10 @@ function isUnread({ problem }: Contents): boolean {
   return problem?.kind === 'untried' || problem?.kind === 'tool-failed';
 }
 
+function mayHaveData(volume: Contents): boolean {
+  return hasData(volume) || isUnread(volume);
+}
+
 function findSurvivor(volumes: readonly Contents[]): string | null {
   return (recommendSource(volumes) ?? volumes.find(isUnread))?.name ?? null;
 }
@@ -52,7 +59,8 @@ function findSurvivor(volumes: readonly Contents[]): string | null {
 export async function openAllVolumes(session: Session): Promise<void> {
   await session.openVolumes();
   if (session.unreachable.length === 0) return;
-  const recovery = await (session.lock.record === null ? planNewRun(session) : planUnfinishedRun(session));
+  const { record } = session.lock;
+  const recovery = await (record === null ? planNewRun(session) : planUnfinishedRun(session, record.id));
   refuse({ kind: 'unreachable', ...recovery });
 }
 
@@ -63,7 +71,7 @@ async function planNewRun(session: Session): Promise<Recovery> {
   if (request.task.kind === 'undo') await checkOriginalsInReach(session, replaced);
   const { volumes } = await surveyVolumes(session);
   const source = volumes.find(({ name }) => name === sourcePod);
-  if (source !== undefined && (hasData(source) || isUnread(source)))
+  if (source !== undefined && mayHaveData(source))
     return planRecovery(session, volumes, source.name, listOwnOptions(session));
   const survivor = findSurvivor(volumes);
   const isSourceLost = source !== undefined || replaced.some((name) => name === sourcePod);
@@ -71,20 +79,25 @@ async function planNewRun(session: Session): Promise<Recovery> {
 }
 
 /** Ignores any quorum: an unfinished restore must be completed, even if most members already run on its data. */
-async function planUnfinishedRun(session: Session): Promise<Recovery> {
-  const volumes = await askMembers(session);
-  const survivor = volumes.find(({ name }) => name === session.sourcePod)?.name ?? findSurvivor(volumes);
+async function planUnfinishedRun(session: Session, id: string): Promise<Recovery> {
+  const volumes: Contents[] = [];
+  for (const volume of session.volumes) volumes.push(await readDuringRestore(session, volume, id));
+  const source = volumes.filter(mayHaveData).find(({ name }) => name === session.sourcePod);
+  const survivor = source?.name ?? findSurvivor(volumes);
   return { ...planRecovery(session, volumes, survivor, listOwnOptions(session)), quorum: 'none' };
 }
 
-/** Queries the members without reading their files, which the unfinished restore may have moved. */
-function askMembers(session: Session): Promise<Contents[]> {
-  return Promise.all(
-    session.volumes.map(async (volume): Promise<Contents> => {
-      const { answer, hasLeader } = await askMember(session, volume);
-      return { ...(answer ?? { problem: { kind: 'untried' } }), name: volume.pod, hasLeader };
-    }),
-  );
+/** Reads the files, which the restore may have moved aside, only if nothing else shows that the data is safe. */
+async function readDuringRestore(session: Session, volume: Volume, id: string): Promise<Contents> {
+  const { answer } = await askMember(session, volume);
+  if (answer !== null) return { ...answer, name: volume.pod };
+  if (hasSnapshot(session)) return { name: volume.pod, problem: { kind: 'untried' } };
+  return readFiles(session, volume, locateOriginal(await volume.list(), id));
+}
+
+/** An unfinished restore that has taken its snapshot has also saved it. */
+function hasSnapshot({ request, lock }: Session): boolean {
+  return request.snapshot !== null || (request.task.kind === 'restore' && lock.record?.taken !== undefined);
 }
 
 /** A finished restore is undone on all volumes or on none, so replacing a lost volume would not allow the undo. */
@@ -115,14 +128,15 @@ function planRecovery(
   survivor: string | null,
   nextOptions: readonly string[],
 ): Recovery {
-  const { unreachable, etcd, request, lock } = session;
+  const { unreachable, etcd, request } = session;
   return {
     unreachable,
     isParallel: etcd.isParallel,
     quorum: findQuorum(volumes),
-    survivor: survivor === null ? null : { pod: survivor, file: session.getFileName(survivor, request.run, 'db') },
-    // An unfinished restore that has taken its snapshot has also saved it.
-    hasSnapshot: request.snapshot !== null || (request.task.kind === 'restore' && lock.record?.taken !== undefined),
+    survivor: survivor === null ? null : {
+      pod: survivor, file: session.getFileName(survivor, request.run, 'db'),
+      isUnread: volumes.some((volume) => volume.name === survivor && isUnread(volume)) },
+    hasSnapshot: hasSnapshot(session),
     isRequested: request.task.kind !== 'list',
     nextOptions,
   };

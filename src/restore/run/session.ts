@@ -47,6 +47,8 @@ export class Session {
   /** The latest replay, as long as its copy is still current. Reusing it avoids reading the source twice. */
   lastReplay: Replay | null = null;
   hasReplayed = false;
+  /** Which of the names from `getStopImages` the API server admits. */
+  stopImage: 'invalid' | 'missing' = 'invalid';
   /** The sandbox in the temporary pod. Undefined until it is needed. Resolves to null if the pod does not start. */
   scratchPod: Promise<Sandbox | null> | undefined;
   /** The file given with --snapshot. For an archive, it is null until a replay has turned that into a snapshot. */

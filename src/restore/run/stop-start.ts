@@ -4,12 +4,13 @@ import {
   comesBackTheSame,
   getState,
   getStatus,
-  getStopImage,
+  getStopImages,
   isInLongBackOff,
   isReady,
   isRunning,
   type Member,
 } from '../plan/members.ts';
+import { refuse } from '../plan/refusals.ts';
 import { checkRestart } from '../plan/settings.ts';
 import { askMember, NO_REPLY } from './ask.ts';
 import { StepError, type Volume } from './ports.ts';
@@ -23,20 +24,28 @@ export async function checkScripts(session: Session): Promise<void> {
   checkRestart(volumes, leaders.includes(true));
 }
 
-/** Like `checkScripts`, and also checks with a dry run that the API server would admit the image change. */
+/** Like `checkScripts`, and also finds out with dry runs which image change the API server would admit. */
 export async function checkStop(session: Session): Promise<void> {
-  const { ports, volumes } = session;
+  const { ports } = session;
   await checkScripts(session);
-  try {
-    await Promise.all(
-      volumes.map(({ member }) => ports.kubernetes.setImage(member, getStopImage(member.image), 'dry-run')),
+  const rejection = await dryRunStop(session, 'invalid');
+  if (rejection === undefined) return;
+  if ((await dryRunStop(session, 'missing')) !== undefined) refuse({ kind: 'stop-rejected', ...rejection });
+  session.stopImage = 'missing';
+  ports.say(`The image name ${rejection.image} was not accepted: ${rejection.detail}`);
+  ports.say('The stop uses a name that the kubelet tries to pull instead. A slow registry then keeps etcd down longer.');
+}
+
+/** Returns the first failure. Any error counts, because an admission webhook chooses its own status code. */
+async function dryRunStop({ ports, volumes }: Session, kind: Session['stopImage']) {
+  const failures = volumes.map(({ pod, member }) => {
+    const image = getStopImages(member.image)[kind];
+    return ports.kubernetes.setImage(member, image, 'dry-run').then(
+      () => undefined,
+      (error: unknown) => ({ pod, image, detail: getErrorMessage(error) }),
     );
-  } catch (error) {
-    const advice = 'If etcd-guard denies that, suspend the EtcdGuard until the restore is done';
-    throw new ExpectedError(`the image of a pod can't be changed: ${getErrorMessage(error)}\n${advice}`, {
-      cause: error,
-    });
-  }
+  });
+  return (await Promise.all(failures)).find((failure) => failure !== undefined);
 }
 
 /** A member that we can't reach may still have a leader. Assume that it has one if it passes a readiness probe. */
@@ -53,7 +62,7 @@ export async function stopMembers(session: Session): Promise<void> {
   await lock.check();
   await Promise.all(
     volumes.map(async (volume) => {
-      await ports.kubernetes.setImage(volume.member, getStopImage(volume.member.image));
+      await ports.kubernetes.setImage(volume.member, getStopImages(volume.member.image)[session.stopImage]);
       await volume.awaitStop();
     }),
   );
@@ -65,7 +74,7 @@ export async function checkStillStopped(session: Session): Promise<void> {
   for (const { pod, member } of session.volumes) {
     const now = members.find(({ uid }) => uid === member.uid);
     if (now === undefined || getState(now) === 'Terminating') throw new StepError('gone', `${pod} was deleted`);
-    if (now.container.image !== getStopImage(member.image))
+    if (now.container.image !== getStopImages(member.image)[session.stopImage])
       throw new ExpectedError(`somebody has changed the image of ${pod}`);
   }
   await session.lock.check();
