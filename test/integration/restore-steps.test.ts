@@ -13,7 +13,7 @@ import { CHECKSUM_BYTES, openSnapshot } from '../../src/restore/io/files.ts';
 import { runProcess } from '../../src/restore/io/process.ts';
 import { Shell } from '../../src/restore/io/shell.ts';
 import { createSandbox } from '../../src/restore/io/sandbox.ts';
-import { createVolume } from '../../src/restore/io/volume.ts';
+import { createVolume, searchVolumes } from '../../src/restore/io/volume.ts';
 import { readWalTail } from '../../src/restore/io/wal-tail.ts';
 import { buildLayout, locateFiles, planSwap, getSourcePaths } from '../../src/restore/plan/folders.ts';
 import { readSegment } from '../../src/restore/plan/wal.ts';
@@ -400,4 +400,19 @@ test('a long step does not hold up another, such as the heartbeat', async () => 
 test('a move overwrites nothing', async () => {
   const { shell } = await openShell(await findInstalled());
   await expect(shell.run('move', '', 'a', '', 'b', 'a', 'b')).rejects.toThrow('b exists');
+});
+
+test("the search finds etcd's files and the markers, and only empty directories are removed", async () => {
+  const { member } = await start({});
+  const { shell, volume, layout } = await openMember(member, await findInstalled());
+  const [marker, empty] = [join(member.dataDir, 'a b/tmp.before-1'), join(member.dataDir, 'empty.before-1')];
+  for (const path of [marker, empty, join(member.dataDir, 'busybox-look-1/staged/member/snap/db')])
+    await mkdir(path, { recursive: true });
+  await volume.removeIfEmpty([layout.snap, empty]);
+  const found = await searchVolumes(shell, [join(member.dataDir, 'missing'), member.dataDir]);
+  expect(found.toSorted()).toEqual([
+    marker,
+    `${layout.snap}/db`,
+    `${layout.wal}/0000000000000000-0000000000000000.wal`,
+  ]);
 });

@@ -1,13 +1,16 @@
 // One run of the command in a World. Before and after each call a hook may fail it, kill the run or change the world.
 import { createHash } from 'node:crypto';
+import type { Layout } from '../../src/restore/plan/folders.ts';
 import type { Member } from '../../src/restore/plan/members.ts';
 import type { Task } from '../../src/restore/plan/next-step.ts';
+import type { DataLocation } from '../../src/restore/plan/settings.ts';
 import type { Node } from '../../src/restore/plan/unreachable.ts';
 import { EMPTY_TAIL, type WalTail } from '../../src/restore/plan/wal.ts';
 import {
   StepError,
   type Kubernetes,
   type LocalFile,
+  type Mount,
   type Ports,
   type Reply,
   type SourceFile,
@@ -28,6 +31,8 @@ export interface RunOptions {
   readonly before?: (call: Call) => unknown;
   readonly after?: (call: Call) => void;
   readonly force?: boolean;
+  /** What the pods show about their data. By default, the real directories. */
+  readonly location?: DataLocation;
 }
 
 const contents = new WeakMap<LocalFile, Data>();
@@ -135,7 +140,7 @@ class FakeRun {
     const world = this.#world;
     return {
       kubernetes: this.#createKubernetes(),
-      openVolume: (_, member) => this.#inPod('open', member, () => this.#createVolume(member)),
+      openVolume: (_, member) => this.#inPod('open', member, () => this.#createMount(member)),
       openScratchPod: () =>
         this.#call('openScratchPod', () => {
           if (world.setting.hasNoScratchPod) throw new Error('forbidden');
@@ -206,9 +211,18 @@ class FakeRun {
     };
   }
 
-  #createVolume(member: Member): Volume {
+  #createMount(member: Member): Mount {
+    return {
+      member,
+      location: this.#options.location ?? { kind: 'certain', layout: this.#world.layout },
+      sandbox: this.#createSandbox(member).sandbox,
+      search: () => this.#inPod('search', member, search),
+      withLayout: (layout) => this.#createVolume(member, layout),
+    };
+  }
+
+  #createVolume(member: Member, layout: Layout): Volume {
     const world = this.#world;
-    const { layout } = world;
     const step = <T>(name: string, effect: (pod: FakePod) => T) => this.#inPod(name, member, effect);
     const needSpace = (): void => {
       if (world.isFull) throw new StepError('no-room', 'no space is left');
@@ -290,6 +304,10 @@ class FakeRun {
           copyFolder(pod, from, to);
         }),
       remove: (paths) => step('remove', (pod) => paths.forEach((path) => removeFolder(pod, path))),
+      removeIfEmpty: (paths) =>
+        step('removeIfEmpty', ({ disk }) => {
+          for (const path of paths) if (disk.get(path) === null) disk.delete(path);
+        }),
       // Each rename is a call of its own, since a pod can go between any two.
       move: async (moves) => {
         for (const [from, to] of moves) {
@@ -367,6 +385,14 @@ class FakeRun {
     };
     return { sandbox, hold };
   }
+}
+
+function search({ disk }: FakePod): string[] {
+  return [...disk].flatMap(([path, data]) => [
+    ...(/^.*\.\w+-\d[^/]*/.exec(path) ?? []),
+    ...(data !== null && path.endsWith('/snap') ? [`${path}/db`] : []),
+    ...(data !== null && path.includes('/wal') ? [`${path}/0-0.wal`] : []),
+  ]);
 }
 
 function ask(world: World, pod: FakePod): Reply {

@@ -107,13 +107,16 @@ describe('if the only member within reach can not be read', () => {
 test.each([
   ['has data', OLD, true],
   ['is empty', EMPTY, false],
-])('after nodes are lost during a restore, deletions depend on a stopped survivor that %s', async (_, data, deletes) => {
-  const world = loseTwo();
-  world.annotations = { 'etcd-guard.io/restore': 'swap 1 kv-0' };
-  world.write(Object.assign(world.getPod('kv-0'), { isRunning: false }), data);
-  for (const task of [FROM_MEMBER, { kind: 'undo' } as const])
-    expect((await runCommand(world, task)).said.includes('delete pvc')).toBe(deletes);
-});
+])(
+  'after nodes are lost during a restore, deletions depend on a stopped survivor that %s',
+  async (_, data, deletes) => {
+    const world = loseTwo();
+    world.annotations = { 'etcd-guard.io/restore': 'swap 1 kv-0' };
+    world.write(Object.assign(world.getPod('kv-0'), { isRunning: false }), data);
+    for (const task of [FROM_MEMBER, { kind: 'undo' } as const])
+      expect((await runCommand(world, task)).said.includes('delete pvc')).toBe(deletes);
+  },
+);
 
 test('a quorum of empty members is not taken for the cluster whose data is on a lost node', async () => {
   const world = new World({ isIdle: true });

@@ -19,14 +19,14 @@ import {
 import { isRunning, listClaimMounts, type Container, type Etcd, type Member, type Pod } from '../plan/members.ts';
 import type { Task } from '../plan/next-step.ts';
 import { refuse } from '../plan/refusals.ts';
-import { readSettings } from '../plan/settings.ts';
+import { readSettings, VOLUMES } from '../plan/settings.ts';
 import { isLost } from '../plan/unreachable.ts';
-import { StepError, type Sandbox, type Volume } from '../run/ports.ts';
+import { StepError, type Mount, type Sandbox } from '../run/ports.ts';
 import { findField } from './fields.ts';
 import { hasStatusReason, type Kubectl } from './kubectl.ts';
 import { createSandbox } from './sandbox.ts';
 import { Shell, type ShellOptions } from './shell.ts';
-import { createVolume } from './volume.ts';
+import { createVolume, searchVolumes } from './volume.ts';
 
 const POLL_MS = 1_000;
 /** After a failed image pull, the kubelet backs off before it pulls that image again, even for a new container. */
@@ -63,7 +63,7 @@ export class Pods {
     this.#options = options;
   }
 
-  async openVolume(etcd: Etcd, member: Member): Promise<Volume> {
+  async openVolume(etcd: Etcd, member: Member): Promise<Mount> {
     const { run, task, images, etcdFlags: flags } = this.#options;
     const name = `${run}-${++this.#names}`;
     const restarts = task.kind === 'restore' || task.kind === 'undo';
@@ -75,14 +75,13 @@ export class Pods {
     const shell = await this.#startWorker(member, worker, work);
     const assignments = (await shell.run('variables')).matchAll(/([^=\0]+)=([^\0]*)/g);
     const variables = new Map([...assignments].map(([, variable = '', value = '']) => [variable, value]));
-    const { location, ...others } = await readSettings({
+    const { location, ...settings } = await readSettings({
       member,
       variables,
       flags,
       isOnlyMember: etcd.pods.length === 1,
       readFile: (path) => shell.run('show', path),
     });
-    const settings = { ...others, layout: location.kind === 'certain' ? location.layout : refuse(location.refusal) };
     const { tools, version } =
       task.kind === 'undo'
         ? { tools: shell, version: undefined }
@@ -98,7 +97,17 @@ export class Pods {
       );
       await this.#poll(member, 'etcd to stop', (pod) => !isRunning({ ...member, pod }));
     };
-    return createVolume(tools, { member, settings, version, awaitStop });
+    return {
+      member,
+      location,
+      sandbox: createSandbox(tools),
+      search: () =>
+        searchVolumes(
+          tools,
+          etcd.volumes.map((volume) => `${VOLUMES}/${volume}`),
+        ),
+      withLayout: (layout) => createVolume(tools, { member, settings: { ...settings, layout }, version, awaitStop }),
+    };
   }
 
   /** Returns a shell in a container that has etcd's programs, and the version of those programs. */

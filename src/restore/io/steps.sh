@@ -53,6 +53,14 @@ programs() {
 
 list() { for part; do for path in "$part" "$part".*; do [ ! -e "$path" ] || echo "$path"; done; done; }
 remove() { try rm -rf "$@"; }
+remove_if_empty() { rmdir "$@" 2>/dev/null || true; }
+
+# search ROOT...: prints etcd's files and the paths that may have a restore's ID, except in our work directories and in
+# a file server's snapshots. find exits with 1 if it can't read a directory, such as lost+found.
+search() {
+  find "$@" \( -name 'busybox-restore-*' -o -name 'busybox-look-*' -o -name .snapshot -o -name .zfs \) -prune -o \
+    \( -path '*/snap/db' -o -name '*-*.wal' -o -name '*.*-[0-9]*' \) -print0 2>/dev/null || [ $? -eq 1 ]
+}
 
 # move [FROM TO]...: if FROM is an empty string, TO is created as an empty directory.
 move() {

@@ -75,6 +75,7 @@ export function createVolume(
     async remove(paths) {
       if (paths.length > 0) await shell.run('remove', ...paths);
     },
+    removeIfEmpty: async (directories) => void (await shell.run('remove_if_empty', ...directories)),
     testWrite: async (id) => void (await shell.run('write', `etcd-guard-restore-${id}`)),
     readFingerprint: (expected) => readFingerprint(shell, expected),
     async readCompaction() {
@@ -82,6 +83,10 @@ export function createVolume(
       return Number(/"compact_revision":(\d+)/.exec(output)?.[1] ?? 0);
     },
   };
+}
+
+export async function searchVolumes(shell: Shell, roots: readonly string[]): Promise<readonly string[]> {
+  return (await shell.run('search', ...roots)).split('\0').filter(Boolean);
 }
 
 async function ask(shell: Shell, seconds: number): Promise<Reply> {

@@ -101,7 +101,9 @@ function describeRestore(recovery: Recovery, target: Target): string[] {
     ]),
     ...(keepsVolumes || hasSnapshot || survivor === null
       ? []
-      : [`   If the new members have overwritten the data of ${survivor.pod} by then, restore with --snapshot ${survivor.file} instead.`]),
+      : [
+          `   If the new members have overwritten the data of ${survivor.pod} by then, restore with --snapshot ${survivor.file} instead.`,
+        ]),
   ];
 }
 
@@ -170,7 +172,8 @@ function describeMember({ pod, cause, deadClaims, uncheckedClaims }: Unreachable
 function describeRisk({ unreachable, survivor }: Recovery): string[] {
   const members = unreachable.filter(({ deadClaims }) => deadClaims.some(({ volume }) => volume !== null));
   if (members.length === 0) return [];
-  const writes = survivor === null || survivor.isUnread ? 'the only copy of all writes since the snapshot' : 'newer writes';
+  const writes =
+    survivor === null || survivor.isUnread ? 'the only copy of all writes since the snapshot' : 'newer writes';
   return [
     '',
     `Warning: the volumes of ${listPods(members)} were not read, and may hold ${writes}. A restore loses those writes.`,

@@ -26,7 +26,12 @@ export type Refusal =
   | { readonly kind: 'loopback-peer' | 'same-peer'; readonly pod: string; readonly url: string }
   | { readonly kind: 'missing-program'; readonly image: string; readonly program: string }
   | { readonly kind: 'other-version'; readonly tools: string; readonly etcd: string }
-  | { readonly kind: 'no-image' | 'stop-rejected'; readonly pod: string; readonly image: string; readonly detail: string }
+  | {
+      readonly kind: 'no-image' | 'stop-rejected';
+      readonly pod: string;
+      readonly image: string;
+      readonly detail: string;
+    }
   | { readonly kind: 'no-data'; readonly source: string }
   | { readonly kind: 'bad-source' | 'needs-login'; readonly source: string; readonly detail: string }
   | { readonly kind: 'doubts'; readonly doubts: readonly Doubt[] }

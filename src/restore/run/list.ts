@@ -133,9 +133,14 @@ function planRecovery(
     unreachable,
     isParallel: etcd.isParallel,
     quorum: findQuorum(volumes),
-    survivor: survivor === null ? null : {
-      pod: survivor, file: session.getFileName(survivor, request.run, 'db'),
-      isUnread: volumes.some((volume) => volume.name === survivor && isUnread(volume)) },
+    survivor:
+      survivor === null
+        ? null
+        : {
+            pod: survivor,
+            file: session.getFileName(survivor, request.run, 'db'),
+            isUnread: volumes.some((volume) => volume.name === survivor && isUnread(volume)),
+          },
     hasSnapshot: hasSnapshot(session),
     isRequested: request.task.kind !== 'list',
     nextOptions,

@@ -1,12 +1,12 @@
 /* The interfaces for all I/O of a run. ../io implements them with kubectl, and the tests with fakes. */
 import { ExpectedError } from '../../text/error.ts';
 import type { FreeSpace } from '../plan/capacity.ts';
-import type { Folders, MemberFiles, Move } from '../plan/folders.ts';
+import type { Folders, Layout, MemberFiles, Move } from '../plan/folders.ts';
 import type { Claim, Etcd, Member, Pod, StatefulSet } from '../plan/members.ts';
 import type { Peer } from '../plan/membership.ts';
 import type { Fingerprint } from '../plan/next-step.ts';
 import type { Annotations, ExpectedState } from '../plan/record.ts';
-import type { Settings } from '../plan/settings.ts';
+import type { DataLocation, Settings } from '../plan/settings.ts';
 import type { Contents } from '../plan/source.ts';
 import type { Node, PersistentVolume } from '../plan/unreachable.ts';
 import type { WalTail } from '../plan/wal.ts';
@@ -83,6 +83,14 @@ export interface NewCluster {
   readonly bump: number;
 }
 
+/** A member's mounted PVCs, before it is decided which directories hold its data. */
+export interface Mount extends Pick<Volume, 'member' | 'sandbox'> {
+  readonly location: DataLocation;
+  /** Lists etcd's databases and WAL segments, and the paths that restores have left, anywhere on the PVCs. */
+  readonly search: () => Promise<readonly string[]>;
+  readonly withLayout: (layout: Layout) => Volume;
+}
+
 /** A member's volume, accessed through a container in its pod. Calls fail with `gone` once that pod is replaced. */
 export interface Volume {
   readonly pod: string;
@@ -123,6 +131,7 @@ export interface Volume {
   copy(from: string, to: string): Promise<void>;
   move(moves: readonly Move[]): Promise<void>;
   remove(paths: readonly string[]): Promise<void>;
+  removeIfEmpty(directories: readonly string[]): Promise<void>;
   /** Returns once etcd has exited and the kubelet will not start it again. */
   awaitStop(): Promise<void>;
   /** Disarms the alarms that came with the source, and writes and deletes a key. */
@@ -158,7 +167,7 @@ export interface Sandbox {
 
 export interface Ports {
   readonly kubernetes: Kubernetes;
-  openVolume(etcd: Etcd, member: Member): Promise<Volume>;
+  openVolume(etcd: Etcd, member: Member): Promise<Mount>;
   /** Starts a temporary pod that is modelled on the member's, with resources for data of this size. */
   openScratchPod(member: Member, bytes: number): Promise<Sandbox>;
   checkCanKeep(path: string): Promise<void>;

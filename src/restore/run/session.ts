@@ -7,6 +7,7 @@ import type { Target } from '../plan/recovery-steps.ts';
 import { refuse } from '../plan/refusals.ts';
 import type { Contents } from '../plan/source.ts';
 import { mayStartSoon, type Unreachable } from '../plan/unreachable.ts';
+import { locateData } from './locate.ts';
 import type { Lock } from './lock.ts';
 import { failedWith, type LocalFile, type Ports, type Sandbox, type SourceFile, type Volume } from './ports.ts';
 import { readReach, type Reach } from './reach.ts';
@@ -85,7 +86,7 @@ export class Session {
         return [];
       }),
     );
-    this.volumes = (await Promise.all(opened)).flat();
+    this.volumes = await locateData(ports, (await Promise.all(opened)).flat(), this.request.task, this.lock.record);
     const late = lost.length === 0 ? null : await readReach(ports.kubernetes, etcd, lost);
     if (late?.members.length)
       throw new ExpectedError(`the node of ${lost.join(', ')} was lost for a moment. Try again`);

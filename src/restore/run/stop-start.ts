@@ -33,7 +33,9 @@ export async function checkStop(session: Session): Promise<void> {
   if ((await dryRunStop(session, 'missing')) !== undefined) refuse({ kind: 'stop-rejected', ...rejection });
   session.stopImage = 'missing';
   ports.say(`The image name ${rejection.image} was not accepted: ${rejection.detail}`);
-  ports.say('The stop uses a name that the kubelet tries to pull instead. A slow registry then keeps etcd down longer.');
+  ports.say(
+    'The stop uses a name that the kubelet tries to pull instead. A slow registry then keeps etcd down longer.',
+  );
 }
 
 /** Returns the first failure. Any error counts, because an admission webhook chooses its own status code. */

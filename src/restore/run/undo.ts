@@ -51,7 +51,11 @@ export async function goBack(session: Session, record: RestoreRecord): Promise<v
   });
   await checkStillStopped(session);
   session.ports.say('Moving the data');
-  await session.withFolders((volume, folders) => volume.move(planUndo(folders, id, session.request.run)));
+  await session.withFolders(async (volume, folders) => {
+    await volume.move(planUndo(folders, id, session.request.run));
+    // An empty original stands for a directory that did not exist, and a start script may test whether it does.
+    await volume.removeIfEmpty(folders.parts);
+  });
   await startMembers(session);
   await session.lock.save(null);
 }

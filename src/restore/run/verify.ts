@@ -117,7 +117,9 @@ async function retry<T>(session: Session, pod: string, step: (volume: Volume) =>
 
 async function reopen(session: Session, member: Member): Promise<void> {
   const opened = await session.ports.openVolume(session.etcd, member);
-  session.volumes = session.volumes.map((volume) => (volume.pod === member.name ? opened : volume));
+  session.volumes = session.volumes.map((volume) =>
+    volume.pod === member.name ? opened.withLayout(volume.settings.layout) : volume,
+  );
 }
 
 /** Only a new OOM kill counts, because a member that was killed before the restore may run fine on the new data. */

@@ -1,12 +1,12 @@
 import type { Scenario } from '../scenario.ts';
 import { colleague, context, crashing, deleted, silent } from './disturbances.ts';
 import { digests, pull, tools } from './images.ts';
-import { earlier, interrupted, previous } from './interruptions.ts';
+import { earlier, interrupted, latest, previous } from './interruptions.ts';
 import { ordered, wal } from './layouts.ts';
 import { credentials, members, missing } from './maintenance.ts';
 import { killed, snapshot, stale, volumes } from './outages.ts';
 import { passwordless, quota, replaced, split } from './refusals.ts';
-import { hook, recovery, unannounced } from './scripts.ts';
+import { guessed, hook, recovery, unannounced } from './scripts.ts';
 
 /** The longest first, so that a run does not end with one that is left alone. */
 export const SCENARIOS: readonly Scenario[] = [
@@ -14,6 +14,7 @@ export const SCENARIOS: readonly Scenario[] = [
   crashing,
   snapshot,
   earlier,
+  latest,
   unannounced,
   members,
   volumes,
@@ -28,6 +29,7 @@ export const SCENARIOS: readonly Scenario[] = [
   colleague,
   split,
   hook,
+  guessed,
   ordered,
   pull,
   tools,

@@ -6,6 +6,8 @@ import { isTerminating } from '../../driver/pods.ts';
 import { attempt, ROOT, run } from '../../driver/programs.ts';
 import { getScope } from '../../driver/scope.ts';
 import { waitUntil } from '../../driver/wait.ts';
+import { LATEST_RELEASE } from '../../harness/programs/earlier-program.ts';
+import { runInSidecar } from '../damage.ts';
 import { deletePodBefore, failAt, interruptAfter, type Fault } from '../faults.ts';
 import { install } from '../install.ts';
 import { checkKeys, writeKeys } from '../keys.ts';
@@ -66,6 +68,14 @@ async function checkOut(commit: string): Promise<string> {
   return directory;
 }
 
+/** The release gets our packages. With another lock file, its script would install packages through the link. */
+async function checkOutWithPackages(commit: string): Promise<string> {
+  const checkout = await checkOut(commit);
+  copyFileSync(join(ROOT, 'package-lock.json'), join(checkout, 'package-lock.json'));
+  symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
+  return checkout;
+}
+
 export const earlier: Scenario = {
   name: 'earlier',
   summary: 'restores by the script of an earlier release are undone and finished',
@@ -96,17 +106,46 @@ export const previous: Scenario = {
   summary: 'restores by an earlier release in TypeScript are finished and undone',
   keeps: ['first'],
   async run({ etcd, terminal, restore }) {
-    const checkout = await checkOut(FIRST_IN_TYPESCRIPT);
-    // It gets our packages. With another lock file, its script would install packages through the link.
-    copyFileSync(join(ROOT, 'package-lock.json'), join(checkout, 'package-lock.json'));
-    symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
-    const release = new Restore(etcd, terminal, checkout);
+    const release = new Restore(etcd, terminal, await checkOutWithPackages(FIRST_IN_TYPESCRIPT));
     await install(etcd);
     const before = await describeObjects(etcd);
 
     await release.expect(UNFINISHED, /UNFINISHED/, forceFrom('etcd-0'), { fault: FAIL_LAST_SWAP });
     await restore.expect(DONE, /Restored/, forceFrom('etcd-0'));
     await release.expect(UNFINISHED, /UNFINISHED/, forceFrom('etcd-0'), { fault: INTERRUPT_STOP });
+    await restore.expect(DONE, /Undone/, UNDO);
+    await awaitObjects(etcd, before);
+  },
+};
+
+export const latest: Scenario = {
+  name: 'latest',
+  summary: 'restores by the latest release are finished and undone, also in a wrong directory',
+  keeps: ['first', 'later'],
+  async run({ etcd, terminal, restore }) {
+    const release = new Restore(etcd, terminal, await checkOutWithPackages(LATEST_RELEASE));
+    // With two candidates, only the markers show which directory a restore has used.
+    const script = 'if [ -d /var/lib/etcd/old ]; then export ETCD_DATA_DIR=/var/lib/etcd/old; fi; exec etcd';
+    const inDirectory = (name: string): string[] => ['--', `--data-dir=/var/lib/etcd/${name}`];
+    const fault = FAIL_LAST_SWAP;
+    await install(etcd, {
+      sidecar: true,
+      scripted: true,
+      container: { command: ['/shell/busybox', 'sh', '-c', script] },
+    });
+    const before = await describeObjects(etcd);
+
+    await release.expect(UNFINISHED, /UNFINISHED/, [...forceFrom('etcd-0'), ...inDirectory('data')], { fault });
+    await restore.expect(DONE, /Restored/, forceFrom('etcd-0'));
+    await terminal.paste(`mv ${etcd.namespace}-etcd-0-*.db saved.db`);
+    await writeKeys(etcd, 'later');
+    await restore.expectRefusal(/-- --data-dir=/, forceSnapshot('saved.db'));
+
+    // Version 0.5.0 chooses this directory even without the flag.
+    await release.expect(UNFINISHED, /UNFINISHED/, [...forceSnapshot('saved.db'), ...inDirectory('old')], {
+      fault: interruptAfter('*etcd-0*" move "*.before-*'),
+    });
+    await runInSidecar(etcd, 'etcd-0', 'test -d /var/lib/etcd/old/member');
     await restore.expect(DONE, /Undone/, UNDO);
     await awaitObjects(etcd, before);
   },

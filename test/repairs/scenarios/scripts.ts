@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { crash, runInData } from '../damage.ts';
 import type { RepairedEtcd } from '../etcd.ts';
 import { install } from '../install.ts';
-import { checkKeys, writeKeys } from '../keys.ts';
-import { DONE, forceFrom, UNDO, UNFINISHED } from '../restore.ts';
+import { awaitKeys, checkKeys, writeKeys } from '../keys.ts';
+import { DONE, forceFrom, UNCHANGED, UNDO, UNFINISHED } from '../restore.ts';
 import type { Scenario } from '../scenario.ts';
 
 export const hook: Scenario = {
@@ -58,5 +58,25 @@ export const unannounced: Scenario = {
     // The start script has had only a copy, so the originals come back once it is fixed.
     for (const pod of etcd.members) await runInData(etcd, pod, 'rm ../last-night.db');
     await restore.expect(DONE, /Undone/, [...UNDO, '--force']);
+  },
+};
+
+export const guessed: Scenario = {
+  name: 'guessed',
+  summary: 'the start script sources a file, and only one member has files that confirm its directory',
+  keeps: ['first'],
+  async run({ etcd, restore }) {
+    const script = 'DIR=/var/lib/etcd/data; unset ETCD_DATA_DIR; . /dev/null; exec etcd --data-dir="$DIR"';
+    await install(etcd, {
+      sidecar: true,
+      scripted: true,
+      container: { command: ['/shell/busybox', 'sh', '-c', script] },
+    });
+    await awaitKeys(etcd, 'etcd-0', 'first');
+    await crash(etcd, 'etcd-1', 'rm -r member/*');
+    await crash(etcd, 'etcd-2', 'mkdir ../elsewhere; mv member/* ../elsewhere');
+    await restore.expect(UNCHANGED, /etcd-2 .*-- --data-dir=/, forceFrom('etcd-0'));
+    await runInData(etcd, 'etcd-2', 'rm -r ../elsewhere');
+    await restore.expect(DONE, /Restored/, ['--from', 'etcd-0', '--yes']);
   },
 };
