@@ -18,9 +18,6 @@ const UNTIL_CHECKED = /^Absent until the cluster has been checked\. ?|, and unti
 /** A longer list of reasons is replaced by a link to the page that explains them. */
 const MAX_LISTED_REASONS = 10;
 
-/** Only the usual meaning of `namespace` and `guard` applies to more metrics than this. */
-const MAX_LISTED_METRICS = 10;
-
 /** A row for each metric of the guard's own, in a table for each kind of replica that exports it. */
 export function renderMetricsTable(): string {
   const tables = [...new Set(ALL_METRICS.map(({ exportedBy }) => exportedBy))].map((replica) => {
@@ -37,19 +34,17 @@ export function renderMetricsTable(): string {
   return tables.join('\n\n');
 }
 
-/** A row for each label, or for each set of values that a label has with different metrics. */
+/** A row for each fixed set of values that a label has. */
 export function renderLabelsTable(): string {
   const users = new Map<string, string[]>();
   for (const { name, labels } of ALL_METRICS) {
     for (const [label, values] of Object.entries(labels)) {
+      if (typeof values === 'string') continue;
       const row = [`\`${label}\``, formatValues(label, values)].join('\u0000');
       users.set(row, [...(users.get(row) ?? []), `\`${name}\``]);
     }
   }
-  const rows = [...users].map(([row, names]) => [
-    ...row.split('\u0000'),
-    names.length > MAX_LISTED_METRICS ? 'all other metrics with this label' : names.join(', '),
-  ]);
+  const rows = [...users].map(([row, names]) => [...row.split('\u0000'), names.join(', ')]);
   return renderTable(['label', 'values', 'of'], rows.toSorted(compareText));
 }
 
@@ -59,11 +54,8 @@ export function renderAlertsTable(alerts: readonly Alert[]): string {
     `[${rule.alert}](runbooks/${rule.alert}.md)`,
     rule.labels.severity,
     formatDelay(rule),
-    rule.annotations.summary.replaceAll(/\{\{ (?:\$labels\.)?(.+?) \}\}/g, (_all, inner: string) =>
-      inner.includes('$value') ? '*N*' : `*${inner.toUpperCase()}*`,
-    ),
   ]);
-  return renderTable(['alert', 'severity', 'after', 'says'], rows);
+  return renderTable(['alert', 'severity', 'after'], rows);
 }
 
 /** What the guard and its add-ons count. */
@@ -71,8 +63,7 @@ export const ALL_METRICS = [METRICS, ...(await loadHooks(ADD_ONS, 'metricDescrip
   Object.values<MetricDescription>(described),
 );
 
-function formatValues(label: string, values: readonly string[] | string): string {
-  if (typeof values === 'string') return values;
+function formatValues(label: string, values: readonly string[]): string {
   if (label === 'reason' && values.length > MAX_LISTED_REASONS) return 'the [reason](reasons.md) of the answer';
   return values.map((value) => (value === '' ? 'empty' : `\`${value}\``)).join(', ');
 }

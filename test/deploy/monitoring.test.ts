@@ -96,7 +96,7 @@ test.each([
   ['EtcdGuardReviewSkipped', '', 'leaves out offsets that only detect a new series'],
 ])('the documented delay of %s, "%s", %s', (name, delay) => {
   const [, , row = ''] = renderAlertsTable(alerts.filter(({ alert }) => alert === name)).split('\n');
-  expect(row.split(' | ')[2]).toBe(delay);
+  expect(row.split('|')[3]?.trim()).toBe(delay);
 });
 
 describe.each(alerts)('$alert', ({ alert, expr, annotations }) => {
