@@ -120,7 +120,7 @@ export class FakeKubernetes implements KubernetesApi {
   /** Finds an object by name alone: tests use different names in different namespaces. */
   find(kind: string, name: string): KubernetesObject | null {
     const found = [...this.#objects.values()].find((object) => object.kind === kind && object.metadata.name === name);
-    return found === undefined ? null : structuredClone(found);
+    return found === undefined ? null : clone(found);
   }
 
   at(kind: string, name: string): KubernetesObject {
@@ -196,7 +196,7 @@ export class FakeKubernetes implements KubernetesApi {
     object: T,
     { subresource, timeoutMs }: WriteOptions,
   ): Promise<T> {
-    const given = structuredClone(object);
+    const given = clone(object);
     const { plural } = resource;
     const { name, uid, resourceVersion } = given.metadata;
     return this.#serve({ verb: 'replace', plural, name }, timeoutMs, () => {
@@ -295,20 +295,30 @@ export class FakeKubernetes implements KubernetesApi {
 
   #store(key: string, object: KubernetesObject): KubernetesObject {
     this.#version += 1;
-    const stored = structuredClone(object);
+    const stored = clone(object);
     const metadata = { ...stored.metadata, resourceVersion: String(this.#version) };
     const next = { ...stored, metadata };
     this.#objects.set(key, next);
     for (const watch of this.#watches) watch(next, false);
-    return structuredClone(next);
+    return clone(next);
   }
 }
 
 /** Returns a copy that has gone through the same check as a response of a real API server. */
 function deliver<T extends KubernetesObject>(resource: Resource<T>, object: KubernetesObject): T {
-  const parsed = parseStored(resource, structuredClone(object));
+  const parsed = parseStored(resource, clone(object));
   if (parsed === null) throw new Error('the object lacks a name, a uid or a resourceVersion');
   return parsed;
+}
+
+/** Copies plain data. `structuredClone` is several times slower, which adds up in the sweeps. */
+function clone<T>(value: T): T;
+function clone(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(clone);
+  const copy: Record<string, unknown> = { ...value };
+  for (const key of Object.keys(copy)) copy[key] = clone(copy[key]);
+  return copy;
 }
 
 function getKey({ prefix, plural, namespace }: Omit<Resource, 'parse'>, name: string): string {

@@ -7,8 +7,10 @@ import { looksLikeMember } from '../../src/pods/signs.ts';
 import { matchConditions } from '../harness/guard/match-conditions.ts';
 import { MEMBERS, OTHERS, buildPod } from './shapes.ts';
 
+const CONDITIONS = [matchConditions(0), matchConditions(1)] as const;
+
 function findExpression(webhook: 0 | 1, name: string): string {
-  return matchConditions(webhook).find((one) => one.name === name)?.expression ?? '';
+  return CONDITIONS[webhook].find((one) => one.name === name)?.expression ?? '';
 }
 
 /** CEL knows integers, which are no numbers of JavaScript. */

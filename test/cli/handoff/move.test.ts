@@ -25,7 +25,8 @@ function setUp(etcd = new FakeEtcd(PODS)) {
   if (guard === undefined) throw new Error('there is one');
   const read = (pod = 'etcd-0'): GuardedCluster => guard.clusterFor(pod);
   const plan = async (wanted: MoveRequest = ANYBODY, cluster = read()): Promise<Plan> => {
-    const answers = await etcd.ask(cluster.endpoints, 1_000);
+    // Only a member that hangs uses this time, and it uses all of it.
+    const answers = await etcd.ask(cluster.endpoints, 10);
     const round = { answers, view: buildClusterView(cluster, answers) };
     return planMove(wanted, { cluster, object: { metadata: {} }, kubectl: 'kubectl' }, round);
   };
