@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Fetches the programs that the chosen tests need, and runs those tests.
 #
-#   scripts/test.sh            check, unit, naive and main: five to eight minutes on two cores
+#   scripts/test.sh            a short run of check, unit and main
 #   scripts/test.sh ci         what CI runs for each change: all but oldest, cluster and the nightly tests
 #   scripts/test.sh all        every part, as each night; `cluster` only with --context
 #   scripts/test.sh PART...    the named parts
@@ -22,6 +22,9 @@
 #   --context NAME the throwaway cluster of your kubeconfig for `cluster`
 #   --help         this text
 #
+# A short run omits a few long tests, and takes a fifth of the cases of the sweeps and the larger random tests.
+# Named parts, `ci`, `all` and runs with FUZZ_SEED are never shortened.
+#
 # The first run takes a few minutes longer: it fetches npm packages, etcd, Kubernetes, Helm and ShellCheck.
 # macOS has no kube-controller-manager, so `main` and most of `e2e` are left out there.
 # `ci` also needs Prometheus and strace (installed as root, otherwise it names the packages), and `all`
@@ -40,13 +43,13 @@ cd "$root"
 
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; }
 
-default_parts='check unit naive main'
+default_parts='check unit main'
 ci_parts='check audit unit model integration e2e chaos demo'
 
 parts=''
 try_cluster=''
 context=''
-export WITHOUT_NIGHTLY=''
+export WITHOUT_NIGHTLY='' SHORT_RUN=''
 while [ $# -gt 0 ]; do
   case "$1" in
     check | audit | unit | model | naive | integration | e2e | main | oldest | chaos | demo | cluster)
@@ -60,7 +63,11 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-[ -n "$parts" ] || parts=" $default_parts"
+if [ -z "$parts" ]; then
+  parts=" $default_parts"
+  # Random tests assert which outcomes they have seen. With another seed, a small sample could miss one.
+  [ -n "${FUZZ_SEED:-}" ] || export SHORT_RUN=true FUZZ_TIMES="${FUZZ_TIMES:-0.2}"
+fi
 
 runs() { case "$parts " in *" $1 "*) ;; *) return 1 ;; esac; }
 
@@ -226,9 +233,6 @@ run_check() {
   local shellcheck
   print_heading check
   run_step format prettier --check --cache .
-  # oxlint takes CI for a terminal with colours.
-  run_step lint env -u CI node --run lint
-  run_step types node --run types
   if shellcheck="$(scripts/shellcheck.sh)"; then
     # shellcheck disable=SC2046  # our own file names hold no blanks
     run_step 'shell scripts' env -u SHELLCHECK_OPTS "$shellcheck" $(list_shell_scripts)
@@ -236,6 +240,11 @@ run_check() {
     report_missing 'ShellCheck (scripts/shellcheck.sh says why)'
     leave_out 'shell scripts'
   fi
+  # By default four checkers repeat much of each other's work, on cores that the tests need.
+  run_step types node --run types -- --checkers 1
+  # Lint comes last, because it can use every core if the tests end first.
+  # oxlint takes CI for a terminal with colours.
+  run_step lint env -u CI node --run lint
 }
 
 # Some registries have no audit endpoint, which is no failure here. The workflow in .github

@@ -20,6 +20,7 @@ import { KubeError, type KubeObject } from '../harness/kubernetes/kube-client.ts
 import type { KubeletOptions } from '../harness/kubernetes/kubelet.ts';
 import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
+import { testLong } from '../harness/runner/once.ts';
 
 const MANIFESTS = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
 /** The user in the shipped ClusterRoleBinding. */
@@ -371,7 +372,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   describe('bursts', () => {
     const ROUNDS = 3;
 
-    test('of 60 deletions over several rounds remove one follower per round, never the leader', async () => {
+    testLong('of 60 deletions over several rounds remove one follower per round, never the leader', async () => {
       for (let round = 1; round <= ROUNDS; round += 1) {
         const { leader, first, second } = await etcd.readRoles();
         const targets = Array.from({ length: 20 }, (_, at) => {
@@ -618,7 +619,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       await db.waitForRollout();
     });
 
-    test('can delete a namespace together with its EtcdGuard and its etcd', async () => {
+    testLong('can delete a namespace together with its EtcdGuard and its etcd', async () => {
       const namespace = 'doomed';
       await api.apply({
         apiVersion: 'v1',

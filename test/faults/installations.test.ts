@@ -22,6 +22,7 @@ import {
 } from './installations.ts';
 import { claimReserved, edit, guard, PVC, reserved, warn, type Step } from './steps.ts';
 import { World } from './world.ts';
+import { testLong } from '../harness/runner/once.ts';
 
 const RUNS = 1_000 * Number(process.env['FUZZ_TIMES'] ?? 1);
 
@@ -140,16 +141,21 @@ test('after a crash or a lost node, a pod may go if and only if its data outlive
   expect([...outcomes]).toEqual(expect.arrayContaining(['allowed', 'kept']));
 }, 600_000);
 
-test('a pod that may leave a lost node without a quorum may also leave it once the other members are back', async () => {
-  const lost = fc.sample(installations, { numRuns: RUNS, unbiased: true }).filter((it) => it.accident === 'lostNode');
-  const verdicts = new Set<string>();
-  for (const it of lost) {
-    if ((await deleteTarget(it)).kind === 'deny') continue;
-    const { kind, reason, message } = await deleteTarget(it, bringOthersBack(it));
-    verdicts.add(kind === 'allow' ? reason : message);
-  }
-  expect(verdicts).toEqual(new Set(['KnownDown', 'NothingToLose']));
-}, 600_000);
+// KnownDown is too rare for a smaller sample.
+testLong(
+  'a pod that may leave a lost node without a quorum may also leave it once the other members are back',
+  async () => {
+    const lost = fc.sample(installations, { numRuns: RUNS, unbiased: true }).filter((it) => it.accident === 'lostNode');
+    const verdicts = new Set<string>();
+    for (const it of lost) {
+      if ((await deleteTarget(it)).kind === 'deny') continue;
+      const { kind, reason, message } = await deleteTarget(it, bringOthersBack(it));
+      verdicts.add(kind === 'allow' ? reason : message);
+    }
+    expect(verdicts).toEqual(new Set(['KnownDown', 'NothingToLose']));
+  },
+  600_000,
+);
 
 test('each case in which the objects cannot tell has an example', async () => {
   const examples: readonly Partial<Installation>[] = [

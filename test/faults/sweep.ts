@@ -8,6 +8,7 @@ import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.t
 import { inject, listInjections, RIVAL_CLAIM, type Injection } from './faults.ts';
 import type { Step } from './steps.ts';
 import { REVIEW_TIMEOUT_MS, World } from './world.ts';
+import { sampleInShortRun } from '../harness/runner/once.ts';
 
 export type Request = (world: World) => Promise<string>;
 /** A title, the outcome without a fault, the request, and what has happened before. */
@@ -114,7 +115,7 @@ async function playReview(steps: readonly Step[], injection: Injection | null, r
 /** Returns all harm that the faults do, except what is accepted. */
 async function sweep(title: string, calls: readonly string[], listHarm: (at: Injection) => Promise<readonly string[]>) {
   const lines = new Set<string>();
-  for (const at of listInjections(calls)) {
+  for (const at of sampleInShortRun(listInjections(calls))) {
     for (const harm of await listHarm(at)) lines.add(`${title}: ${at.call} ${at.fault.name}: ${harm}`);
   }
   return [...lines].filter((line) => !EXCEPTIONS.some((exception) => exception.test(line)));

@@ -31,6 +31,7 @@ import {
 import { randomNumbers } from '../fakes/random-numbers.ts';
 import type { ReconcileHook } from '../../src/status/reconcile-hook.ts';
 import { MODES, type Mode } from '../../src/webhook/admission/mode.ts';
+import { testLong } from '../harness/runner/once.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 /** The objects that make the API server send reviews for the namespace `default`. */
@@ -1207,7 +1208,7 @@ describe('many EtcdGuards', () => {
     });
   });
 
-  test('are reconciled evenly, five a second, while nothing changes', async () => {
+  testLong('are reconciled evenly, five a second, while nothing changes', async () => {
     const names = Array.from({ length: 900 }, (_, at) => `guard-${at}`);
     api = new FakeKubernetes(...names.map((name) => guardObject({ name })));
     await start();
@@ -1228,7 +1229,7 @@ describe('many EtcdGuards', () => {
     expect(Math.max(...perSecond)).toBeLessThan(30);
   });
 
-  test('cost at most four writes a second at rest, which only renew lastCheckTime', async () => {
+  testLong('cost at most four writes a second at rest, which only renew lastCheckTime', async () => {
     const names = Array.from({ length: 280 }, (_, at) => `guard-${at}`);
     api = new FakeKubernetes(...names.map((name) => guardObject({ name })));
     await start();
@@ -1242,7 +1243,7 @@ describe('many EtcdGuards', () => {
     expect(Math.max(...ages)).toBeLessThan(126_000);
   });
 
-  test('are reconciled no more often after all of them have changed', async () => {
+  testLong('are reconciled no more often after all of them have changed', async () => {
     const names = Array.from({ length: 900 }, (_, at) => `guard-${at}`);
     api = new FakeKubernetes(...names.map((name) => guardObject({ name })));
     await start();

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { inject, getVolumeName, type InjectedFile, type Injection } from '../../../src/addons/injection/inject.ts';
 import { applyPatch } from './json-patch.ts';
 import { parsePod } from '../../../src/objects/pod.ts';
+import { countCases } from '../../fuzz/random.ts';
 
 const NOTHING: Injection = {
   files: [],
@@ -305,7 +306,7 @@ describe('for any pod and any injection', () => {
         expect(stripInjected(after, asked)).toEqual(stripInjected(pod, asked));
         expect(inject(parsePod(after), asked).operations).toEqual([]);
       }),
-      { numRuns: 1_000 },
+      { numRuns: countCases(1_000) },
     );
   });
 
@@ -328,7 +329,7 @@ describe('for any pod and any injection', () => {
           }
         }
       }),
-      { numRuns: 1_000 },
+      { numRuns: countCases(1_000) },
     );
   });
 
@@ -353,7 +354,7 @@ describe('for any pod and any injection', () => {
         const pod = toRecord(value);
         expect(() => applyPatch(pod, inject(parsePod(pod), asked).operations)).not.toThrow();
       }),
-      { numRuns: 1_000 },
+      { numRuns: countCases(1_000) },
     );
   });
 });

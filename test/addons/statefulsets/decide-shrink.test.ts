@@ -9,6 +9,7 @@ import {
 import { buildCluster } from '../../decision/described-cluster.ts';
 import { parse } from '../../decision/dsl.ts';
 import { play } from '../../decision/play.ts';
+import { sampleInShortRun } from '../../harness/runner/once.ts';
 
 /** Returns the pods, numbered from 0, that are outside the new range of ordinals. */
 function listRemovedPods(pods: readonly string[], first: number, replicas: number): readonly string[] {
@@ -204,7 +205,7 @@ function listRanges(pods: number): readonly { readonly first: number; readonly t
 
 test('allows a scale-down exactly when the reviews of its pods would let it finish', () => {
   const outcomes = new Set<string>();
-  for (const voters of listClusters()) {
+  for (const voters of sampleInShortRun(listClusters())) {
     for (const { first, to } of listRanges(voters.all.length)) {
       const text = `${describeVoters(voters)} to ${to} from ${first} on`;
       const firstOrdinals = [0, first] as const;

@@ -26,3 +26,14 @@ export const testNightly: Declare = IS_WITHOUT_NIGHTLY ? () => undefined : test;
 export function casesNightly<T>(cases: readonly T[]): readonly T[] {
   return IS_WITHOUT_NIGHTLY ? [] : cases;
 }
+
+/** Set by `scripts/test.sh` without arguments. CI never makes a short run. */
+const IS_SHORT_RUN = process.env['SHORT_RUN'] === 'true';
+
+/** For tests that take many seconds and can't be made smaller: a short run omits them. */
+export const testLong: Declare = IS_SHORT_RUN ? () => undefined : test;
+
+/** Returns all cases of a sweep, or every fifth in a short run. */
+export function sampleInShortRun<T>(cases: readonly T[]): readonly T[] {
+  return IS_SHORT_RUN ? cases.filter((_, index) => index % 5 === 0) : cases;
+}

@@ -21,6 +21,7 @@ import {
   World,
   type Replica,
 } from './world.ts';
+import { testLong } from '../../harness/runner/once.ts';
 
 const ONLY_CA = 1;
 
@@ -201,7 +202,7 @@ describe('the webhook configuration', () => {
     expect(replica.listWarnings()).toStrictEqual([]);
   });
 
-  test('is rewritten less and less often while another client keeps changing its caBundle', async () => {
+  testLong('is rewritten less and less often while another client keeps changing its caBundle', async () => {
     const { world, replica } = await createEstablished();
     const { 'ca.crt': rival } = await createManualSecret(DAY_MS, world.nowMs);
     world.api.calls.length = 0;
@@ -631,7 +632,7 @@ describe('the Secret', () => {
     expect(replica.listWarnings()).toStrictEqual([]);
   });
 
-  test('is rewritten only a limited number of times when something keeps reverting it', async () => {
+  testLong('is rewritten only a limited number of times when something keeps reverting it', async () => {
     const { world, replica } = await createEstablished();
     world.nowMs += 61 * DAY_MS;
     const reverted = secret(world.stored);
