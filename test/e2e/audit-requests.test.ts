@@ -122,7 +122,7 @@ const ROWS: readonly Row[] = [
   },
   {
     title: 'delete a PVC after scaling to zero',
-    before: ['scale statefulset etcd --replicas=0'],
+    before: ['scale statefulset etcd --replicas=0', 'delete pods --all --wait=false'],
     request: 'delete pvc data-etcd-1 --wait=false',
     reason: 'DeletionProtected',
     kind: 'PersistentVolumeClaim',
