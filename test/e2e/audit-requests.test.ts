@@ -121,8 +121,8 @@ const ROWS: readonly Row[] = [
     kind: 'PersistentVolumeClaim',
   },
   {
-    title: 'delete a PVC after scaling to zero',
-    before: ['scale statefulset etcd --replicas=0', 'delete pods --all --wait=false'],
+    title: 'delete a PVC of a deleted StatefulSet',
+    before: ['delete statefulset etcd --wait=false'],
     request: 'delete pvc data-etcd-1 --wait=false',
     reason: 'DeletionProtected',
     kind: 'PersistentVolumeClaim',
