@@ -139,7 +139,9 @@ describe("with etcd's files in /data/etcd", () => {
     [{ ETCD_CONFIG_FILE: '/opt/etcd.yaml' }, ASKS],
   ])("Bitnami's image with %j", async (variables, expected) => {
     const volumeMounts = [{ name: 'data', mountPath: '/bitnami/etcd/data', subPath: 'etcd' }];
-    const location = await read({ image: 'bitnami/etcd:3.5.21', volumeMounts }, variables);
+    // A config file hides the URLs too.
+    const flags = ['--listen-client-urls=http://kv-0:1', '--initial-advertise-peer-urls=http://kv-0:2'];
+    const location = await read({ image: 'bitnami/etcd:3.5.21', volumeMounts }, variables, flags);
     expect(choose(toEvidence(location, filesIn(REAL))).replace(/\/member$/, '')).toBe(expected);
   });
 });
