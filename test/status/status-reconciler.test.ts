@@ -160,7 +160,8 @@ function countRenewals(): number {
 }
 
 function serializeStatus({ status }: KubernetesObject): string {
-  return JSON.stringify(status ?? {}, (key, value: unknown) => (key === 'lastCheckTime' ? undefined : value));
+  const timestamps = new Set(['lastCheckTime', 'renewTime']);
+  return JSON.stringify(status ?? {}, (key, value: unknown) => (timestamps.has(key) ? undefined : value));
 }
 
 function recordChanges(): void {
@@ -1438,7 +1439,7 @@ describe('the mode in the status', () => {
     expect(readMessages()).toContain('"not enforced in audit mode. When enforcing: protects 3 pods"');
 
     await restart('enforce');
-    expect(readStatus()).toStrictEqual({ ...enforcing, lastCheckTime: expect.any(String) });
+    expect(readStatus()).toStrictEqual({ ...enforcing, lastCheckTime: expect.any(String), trial: expect.any(Object) });
   });
 
   test('causes no further writes in audit mode', async () => {

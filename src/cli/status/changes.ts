@@ -2,6 +2,7 @@ import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { formatHealthyVoters } from '../../status/cluster-status.ts';
 import { formatDeleteVerdict } from './output.ts';
 import type { StatusReport, GuardReport, ObjectReport } from './report.ts';
+import type { TrialReport } from './trial.ts';
 
 /** The displayed values of one object, keyed by the label that a change is printed with, such as `leader`. */
 type DisplayedValues = ReadonlyMap<string, string>;
@@ -42,14 +43,23 @@ function diffValues(before: DisplayedValues, current: DisplayedValues): readonly
   ];
 }
 
-function getGuardValues({ item: { status, pods }, leaderless }: GuardReport): DisplayedValues {
+function getGuardValues({ item: { status, pods, trial }, leaderless }: GuardReport): DisplayedValues {
   return new Map([
     ['leader', status.leader ?? (leaderless ? 'none' : '?')],
     ['healthy', formatHealthyVoters(status)],
     ['disruptions allowed', `${status.disruptionsAllowed ?? '?'}`],
     ...(status.mode ? [['mode', status.mode] as const] : []),
     ...pods.map((entry) => [`delete of ${entry.pod}`, formatDeleteVerdict(entry, status)] as const),
+    ...(trial === undefined ? [] : getTrialValues(trial)),
   ]);
+}
+
+function getTrialValues({ state, record }: TrialReport): DisplayedValues {
+  const { wouldDeny = [], wouldTransfer } = record ?? {};
+  const values = new Map<string, string>([['trial', state]]);
+  if (wouldDeny.length > 0) values.set('would-be denials', `${wouldDeny.reduce((sum, { count }) => sum + count, 0)}`);
+  if (wouldTransfer !== undefined) values.set('would-be transfers', `${wouldTransfer.count}`);
+  return values;
 }
 
 function getObjectValues({ cells }: ObjectReport): DisplayedValues {

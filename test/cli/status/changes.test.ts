@@ -59,6 +59,21 @@ describe('changes', () => {
     ]);
   });
 
+  test("include a trial's counts", () => {
+    const report = guardReport('etcd-0');
+    const withCount = (count: number) => {
+      const tally = { count, lastTime: '', lastObject: '', lastCaller: '', recentObjects: [] };
+      const wouldDeny = [{ ...tally, kind: 'Pod', reason: 'QuorumLost' }];
+      const record = { startTime: '', renewTime: '', wouldDeny, wouldTransfer: tally };
+      const trial = { state: 'Recording', message: '', note: '', record } as const;
+      return statusReport([{ ...report, item: { ...report.item, trial } }]);
+    };
+    expect(describeChanges(withCount(1), withCount(2))).toEqual([
+      'default/etcd: would-be denials 2 (was 1)',
+      'default/etcd: would-be transfers 2 (was 1)',
+    ]);
+  });
+
   test('include EtcdGuards and pods that appear or disappear', () => {
     expect(describeChanges(statusReport([guardReport('etcd-1')]), statusReport([]))).toEqual(['default/etcd: gone']);
     expect(describeChanges(statusReport([]), statusReport([guardReport('etcd-1')]))[0]).toBe('default/etcd: new');
