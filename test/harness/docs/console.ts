@@ -1,4 +1,4 @@
-/** A command of a page, and what it prints there, on stdout or stderr. */
+/** A command on a page of the docs, and the output (stdout or stderr) that the page shows for it. */
 export interface ConsoleStep {
   readonly command: string;
   readonly output: string;

@@ -7,9 +7,8 @@ import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/
 import { requireBinary } from '../programs/require-binary.ts';
 
 /**
- * The real kubectl, with what only a kubelet could answer: `exec` runs beside the member instead of in its
- * pod, `logs` are those of the guard here, and `top` has nothing to tell. The guard's own pod is this machine with the
- * program.
+ * Wraps the real kubectl, and imitates the commands that need a kubelet. `exec` runs on this machine, also for
+ * etcd-guard's own pod. `logs` prints the local etcd-guard's log, and `top` reports nothing.
  */
 const KUBECTL = `#!/usr/bin/env bash
 case " $* " in
@@ -26,7 +25,7 @@ esac
 exec "$KUBECTL" "$@"
 `;
 
-/** Runs commands of a page as whoever reads it would. */
+/** Runs commands from the docs in a shell, as a reader would. */
 export class RunbookShell {
   readonly #directory: TemporaryDirectory;
   readonly #log: string;
@@ -55,7 +54,7 @@ export class RunbookShell {
     });
   }
 
-  /** A pipe fails with any part of it. Does not throw. */
+  /** Runs a command with `pipefail`. `log` is what `kubectl logs` prints. Does not throw. */
   async run(command: string, log: string): Promise<CommandResult> {
     await writeFile(this.#log, log);
     const result = await execa('bash', ['-o', 'pipefail', '-c', command], {

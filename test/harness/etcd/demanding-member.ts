@@ -47,7 +47,7 @@ export class DemandingMember {
     return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Whether it was sent this in a request to authenticate. */
+  /** True if an Authenticate request contained this password. */
   wasSent(password: string): boolean {
     return this.#sent.some((body) => body.includes(password));
   }

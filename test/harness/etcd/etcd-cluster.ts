@@ -27,11 +27,11 @@ export interface EtcdCredentials {
 
 export interface EtcdClusterOptions {
   readonly members?: number;
-  /** One name a member; etcd-0, etcd-1, ... otherwise. */
+  /** The members' names. The default is etcd-0, etcd-1, ... */
   readonly names?: readonly string[];
-  /** One loopback address a member; 127.0.0.1 otherwise. */
+  /** A loopback address for each member. The default is 127.0.0.1. */
   readonly hosts?: readonly string[];
-  /** Every member's client port, where each has an address of its own. */
+  /** The client port of all members. Each member then needs its own address. */
   readonly clientPort?: number;
   /** Clients speak TLS; members among themselves do not. */
   readonly tls?: boolean;
@@ -57,7 +57,7 @@ export interface EtcdClientCertificates extends CertificateFiles {
 
 export interface EtcdMember {
   readonly name: string;
-  /** As etcdctl prints it. */
+  /** The member id in hex, as etcdctl prints it. */
   readonly id: string;
   readonly clientUrl: string;
   readonly peerUrl: string;
@@ -77,7 +77,7 @@ export interface EtcdStatus {
   /** hex, like all ids here */
   readonly memberId: string;
   readonly clusterId: string;
-  /** undefined while there is none */
+  /** Undefined while the member knows no leader. */
   readonly leader: string | undefined;
   readonly term: string;
   readonly index: string;
@@ -120,12 +120,12 @@ function toHex(decimal: string): string {
   return BigInt(decimal).toString(16);
 }
 
-/** etcdctl prints 64-bit numbers bare, and JSON.parse would round them; those in texts stay as they are. */
+/** Parses etcdctl's JSON. Long numbers become strings, because JSON.parse would round them. */
 function parseEtcdJson(text: string): unknown {
   return JSON.parse(text.replaceAll(/":(\d{16,})/g, '":"$1"'));
 }
 
-/** Without settings that this process was given for an etcd of its own. */
+/** Returns this process's environment without the ETCD_ and ETCDCTL_ variables that it inherited. */
 export function etcdEnvironment(): NodeJS.ProcessEnv {
   const own = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL)?_/.test(name));
   return {
@@ -161,7 +161,7 @@ export async function startEtcdCluster(options: EtcdClusterOptions = {}): Promis
     try {
       return await EtcdCluster.start(options);
     } catch (error) {
-      // Between being found free and being bound a port can be taken.
+      // Another process can take a free port before the server binds it.
       if (attempt === START_ATTEMPTS || !PORT_TAKEN.test(String(error))) throw error;
     }
   }
@@ -250,8 +250,8 @@ export class EtcdCluster {
   }
 
   /**
-   * The leader, once it names itself and so does a quorum of all members: until an
-   * election is over, survivors go on naming a leader that has died.
+   * Waits until a quorum, including the leader itself, reports the same leader. The leader must answer too, because the
+   * others keep reporting a dead leader until the election is over.
    */
   async waitForLeader(timeoutMs = HANG_TIMEOUT_MS): Promise<EtcdMember> {
     return until('a leader that a quorum agrees on', () => this.#findAgreedLeader(), { timeoutMs });
@@ -311,7 +311,7 @@ export class EtcdCluster {
   /** Adds a member that does not vote, and starts it. */
   async addLearner(name = `etcd-${this.#members.size}`): Promise<EtcdMember> {
     const member = await this.#plan(name, '127.0.0.1');
-    // For its first five seconds etcd calls a cluster of several too unhealthy for that.
+    // etcd rejects a new member until the others have been connected for five seconds.
     await until('the learner is added', async () => {
       await addMember((...args) => this.#runCommand(...args), member, '--learner');
       return true;
@@ -420,7 +420,7 @@ export class EtcdCluster {
       const process = await this.#launch(member, 'new', initialCluster);
       this.#members.set(member.name, { ...member, id: '', learner: false, process });
     }
-    // None answers before a quorum runs.
+    // No member answers until a quorum runs.
     await Promise.all([...this.#members.values()].map((member) => this.#learnId(member)));
     await this.waitHealthy();
     if (this.#options.auth) await this.#enableAuth(this.#options.auth);
@@ -492,7 +492,7 @@ export class EtcdCluster {
 
   async #enableAuth({ username, password }: EtcdCredentials): Promise<void> {
     await this.addUser({ username: 'root', password });
-    // It may exist already. If it doesn't, granting it fails.
+    // The role may already exist. If it could not be created, the next command fails.
     await this.etcdctl('role', 'add', 'root');
     await this.#runCommand('user', 'grant-role', 'root', 'root');
     if (username !== 'root') await this.addUser({ username, password });
@@ -538,7 +538,7 @@ export class EtcdCluster {
     );
   }
 
-  /** etcdctl asks by addresses, which not every certificate has. */
+  /** etcdctl connects by IP address, which not every certificate contains. */
   #buildTlsFlags(): readonly string[] {
     const { selfSigned = false, certificateNames } = this.#options;
     if (!selfSigned && certificateNames === undefined) return [];

@@ -1,4 +1,4 @@
-/** Runs etcdctl at members that answer; throws with what it said. */
+/** Runs etcdctl against running members. Throws with its output if it fails. */
 export type Etcdctl = (...args: readonly string[]) => Promise<string>;
 
 /** A line of `etcdctl member list`. */
@@ -14,7 +14,7 @@ export async function readMemberList(etcdctl: Etcdctl): Promise<readonly ListedM
   return rows.flatMap(([id = '', , name = '', peerUrl = '']) => (id === '' ? [] : [{ id, name, peerUrl }]));
 }
 
-/** An earlier try may have been carried out without an answer. */
+/** Succeeds if the member is already removed, because the response to an earlier attempt may have been lost. */
 export async function removeMember(etcdctl: Etcdctl, id: string): Promise<void> {
   try {
     await etcdctl('member', 'remove', id);
@@ -23,12 +23,12 @@ export async function removeMember(etcdctl: Etcdctl, id: string): Promise<void> 
   }
 }
 
-/** An earlier try may have been carried out without an answer. */
+/** Succeeds if the member is already a voter, because the response to an earlier attempt may have been lost. */
 export async function promoteMember(etcdctl: Etcdctl, id: string): Promise<void> {
   try {
     await etcdctl('member', 'promote', id);
   } catch (error) {
-    // For a learner that lags, the sentence goes on.
+    // The error for a lagging learner starts with the same words, so match the end of the line.
     if (!/can only promote a learner member$/im.test(String(error))) throw error;
   }
 }

@@ -1,10 +1,10 @@
 /** The webhook's name, which the API server puts before its refusals. */
 export const WEBHOOK = 'pods.etcd-guard.io';
 
-/** How a refusal begins where the API server passes it on. */
+/** The prefix that the API server adds to the webhook's denials. */
 export const REFUSED = `admission webhook "${WEBHOOK}" denied the request: `;
 
-/** The refusal of the leader of three healthy members, where an eviction would move leadership. */
+/** Returns the denial for the leader of three healthy members, if an eviction would transfer leadership. */
 export function leaderRefusal(
   { name, id }: { readonly name: string; readonly id: string },
   term: string | number | undefined,

@@ -14,7 +14,7 @@ type Variables = Readonly<Record<string, string>>;
 
 const { PATH, NODE_COMPILE_CACHE } = process.env;
 
-/** Runs the built program with these variables, and none of this machine that would name a cluster or a proxy. */
+/** Runs the built program with these variables. It inherits none that select a cluster or a proxy. */
 export async function runProgram(
   args: readonly string[],
   environment: Variables = {},
@@ -30,7 +30,7 @@ export async function runProgram(
   return { exitCode: result.exitCode ?? -1, stdout: result.stdout, stderr: result.stderr };
 }
 
-/** Runs a command that asks a cluster in this process, without add-ons: a start of the program costs a second. */
+/** Runs a CLI command in this process, without add-ons. That saves the second that the program takes to start. */
 export async function runCommand(args: readonly string[], environment: Variables): Promise<CommandResult> {
   const { streams, out, err } = captureOutput();
   const exitCode = await run(parseConfig(args), { streams, environment, addOns: [] });

@@ -21,7 +21,7 @@ export interface GuardOptions {
   readonly policy?: Readonly<Record<string, unknown>>;
   readonly tls?: Readonly<Record<string, string>>;
   readonly auth?: Readonly<Record<string, string>>;
-  /** Beside or instead of the members' own. */
+  /** Addresses by pod name, which extend or override those of the cluster's members. */
   readonly addresses?: Readonly<Record<string, string>>;
 }
 
@@ -56,21 +56,21 @@ export interface GuardProcessOptions {
   /** main.js of the built program. */
   readonly program: string;
   /**
-   * The content of the one file of guards; other files can be named in `args`. null: from a cluster,
-   * whose kubeconfig is named there.
+   * The content of the EtcdGuards file; `args` can name more files. With null, the EtcdGuards come from the cluster
+   * whose kubeconfig is in `args`.
    */
   readonly guards: string | null;
-  /** More arguments of `serve`; of two of the same name the last counts. */
+  /** More arguments for `serve`. If a flag is repeated, the last value applies. */
   readonly args?: readonly string[];
-  /** HTTPS port; otherwise any that is free. */
+  /** The HTTPS port. The default is any free port. */
   readonly port?: number;
   /** The CA that issues its certificate. By default it gets a new one. */
   readonly authority?: CertificateAuthority;
   /** Serve the certificate that is made in memory. */
   readonly selfSigned?: boolean;
-  /** Beside this process's own environment. */
+  /** Variables to add to this process's environment. */
   readonly env?: NodeJS.ProcessEnv;
-  /** The Node that runs it; otherwise this process's own. */
+  /** The Node binary to use. The default is the one that runs the tests. */
   readonly node?: string | undefined;
 }
 
@@ -195,7 +195,7 @@ export class GuardProcess {
     );
   }
 
-  /** What it has logged about the review of this uid, once it has. */
+  /** Waits for the log line about the review with this uid. */
   async waitForDecision(requestId: string): Promise<LogLine> {
     return this.process.waitOrExplain(`no log line about review ${requestId}`, HANG_TIMEOUT_MS, () =>
       this.log.find((line) => line['requestId'] === requestId),
@@ -227,7 +227,7 @@ export class GuardProcess {
     return response.text();
   }
 
-  /** All samples whose name starts so, by their series: `name{a="…",b="…"}`, labels in order. */
+  /** Returns the samples whose name has this prefix. Keys look like `name{a="…",b="…"}`, with sorted labels. */
   async readSamples(prefix: string): Promise<Readonly<Record<string, number>>> {
     const lines = (await this.readMetrics()).split('\n').filter((line) => line.startsWith(prefix));
     return Object.fromEntries(
@@ -268,7 +268,7 @@ export function sortLabels(series: string): string {
 
 const lineSchema = z.record(z.string(), z.unknown());
 
-/** Of long output only the end is kept: its first line may lack its beginning. */
+/** Parses the complete lines. The first line may be cut off, because only the end of long output is kept. */
 function logLines(output: string): readonly LogLine[] {
   const begin = output.startsWith('{') ? 0 : output.indexOf('\n') + 1;
   const complete = output.slice(begin, output.lastIndexOf('\n') + 1);

@@ -6,11 +6,11 @@ import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../kubernetes/kube-client.ts';
 import { until } from '../processes/until.ts';
 
-/** Requests of a stream, and what was wrong while it ran. */
+/** Counts of the requests that a ReviewStream has made. */
 export interface StreamCounts {
-  /** Dry runs that were decided, either way. */
+  /** Dry runs that were allowed or denied. */
   readonly asked: number;
-  /** Pods that really went: by a DELETE, by an eviction. */
+  /** How many pods were really deleted, and how many evicted. */
   readonly deleted: number;
   readonly evicted: number;
   /** Requests that etcd-guard refused. */
@@ -19,22 +19,22 @@ export interface StreamCounts {
   readonly written: number;
 }
 
-/** What became of a request. `moot`: there was nothing to decide, or it is among the faults. */
+/** The result of a request. `moot` means that the pod was gone, or that the request was recorded as a fault. */
 type Outcome = 'allowed' | 'refused' | 'moot';
 
 /** Errors of the API server itself: the pod is gone, or another has its name. */
 const POD_GONE_CODES: ReadonlySet<number> = new Set([404, 409]);
-/** While leadership moves a write may fail; without a quorum it does so for as long as that lasts. */
+/** How long a write is retried. A leadership transfer makes writes fail briefly, a lost quorum for longer. */
 const WRITE_MS = 8_000;
-/** More at once than the API server has idle connections to one address (25). */
+/** More than the 25 idle connections that the API server keeps to one address. */
 const MORE_THAN_IDLE = 40;
 
 /**
- * Deletes and evicts members through the API server again and again, in dry runs and for real, brings
- * back what is gone, and writes to etcd all the while.
+ * Keeps deleting and evicting members through the API server, in dry runs and for real. Meanwhile it recreates the
+ * deleted pods and writes to etcd.
  */
 export class ReviewStream {
-  /** Requests that nobody decided, pairs of voters that were away at one time, writes that were lost. */
+  /** What went wrong: undecided requests, two voters down at the same time, and lost writes. */
   readonly faults: string[] = [];
   readonly #api: KubeApiserver;
   readonly #etcd: GuardedEtcd;
@@ -77,8 +77,8 @@ export class ReviewStream {
   }
 
   /**
-   * So many dry runs at once that the API server has to open new connections: as long as its idle ones are
-   * enough, a replica that has come meanwhile is not asked.
+   * Sends so many dry runs at once that the API server must open new connections. While it reuses idle connections, a
+   * new replica gets no reviews.
    */
   async openConnections(): Promise<void> {
     const shifts = Array.from({ length: MORE_THAN_IDLE }, (_, shift) => shift);
@@ -108,7 +108,7 @@ export class ReviewStream {
     }
   }
 
-  /** Each member in turn, so that none is asked for again and again while it is away. */
+  /** Picks the members in turn, so that the requests don't all go to a member that is down. */
   #pickNext(what: 'ask' | 'take', shift = 0): EtcdMember {
     const { members } = this.#etcd.etcd;
     const member = members[(this.#turns[what] + shift) % members.length];
@@ -123,7 +123,7 @@ export class ReviewStream {
     if (outcome !== 'moot') this.#counts.asked += 1;
   }
 
-  /** Of any member, also of the leader, which an eviction moves. */
+  /** Deletes or evicts the next member, even the leader, and recreates its pod. */
   async #take(how: 'deleted' | 'evicted'): Promise<void> {
     const member = this.#pickNext('take');
     const outcome = await this.#request(() =>
@@ -132,7 +132,7 @@ export class ReviewStream {
     if (outcome === 'refused') this.#counts.refused += 1;
     if (outcome !== 'allowed') return;
     this.#counts[how] += 1;
-    // Somebody else may take it again as soon as it is healthy, and bring it back at the same time.
+    // Retry, because another loop may delete or recreate the same pod at the same time.
     await until(`${member.name} is brought back`, () => this.#waitUntilReplaced(member));
   }
 
@@ -141,7 +141,7 @@ export class ReviewStream {
     return true;
   }
 
-  /** Anything but an answer of the guard is a fault, unless the pod was not there to be decided on. */
+  /** Sends a request. Records a fault if it fails, unless etcd-guard denied it or the pod was gone. */
   async #request(send: () => Promise<void>): Promise<Outcome> {
     try {
       await send();

@@ -117,7 +117,7 @@ export class AutoProtected {
     return cluster;
   }
 
-  /** Installs or upgrades with these values besides, and starts the replica anew. */
+  /** Installs or upgrades the chart with these additional values, and restarts the replica. */
   async install(...values: readonly string[]): Promise<void> {
     await this.stopReplica();
     await this.upgrade(...values);

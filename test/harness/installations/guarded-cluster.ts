@@ -50,7 +50,6 @@ const registeredSchema = z.object({ webhooks: z.tuple([registered], registered) 
 /** An entry of `status.disruptedPods`. */
 export type Entry = z.infer<typeof entrySchema>;
 
-/** What tests add to the guard. */
 export interface GuardedClusterOptions {
   /** More arguments of `serve`. */
   readonly args?: readonly string[];
@@ -58,9 +57,9 @@ export interface GuardedClusterOptions {
   readonly manifests?: readonly string[];
   /** More arguments of the API server. */
   readonly apiArgs?: readonly string[];
-  /** The etcd of the API server; otherwise one of its own. */
+  /** The API server's etcd. By default it starts its own. */
   readonly store?: EtcdCluster;
-  /** The Node that runs each replica; otherwise this process's own. */
+  /** The Node binary of each replica. The default is the one that runs the tests. */
   readonly nodes?: readonly [string, string];
 }
 
@@ -68,22 +67,21 @@ export interface GuardedClusterOptions {
 export interface PodData {
   readonly volumes: readonly unknown[];
   readonly container: Readonly<Record<string, unknown>>;
-  /** Those of the pod as a whole. */
+  /** Pod-level resources. */
   readonly resources?: unknown;
 }
 
-/** What tests vary in the etcd that they add. */
 export interface GuardedEtcdOptions extends EtcdClusterOptions {
   /** Also the pods' label `app` and the start of the members' names. */
   readonly name: string;
   /** The last byte of the first member's loopback address; the others follow. */
   readonly firstHost: number;
   readonly namespace?: string;
-  /** The headless Service of its pods; otherwise they have no names in DNS. */
+  /** The pods' headless Service. Without it they have no DNS names. */
   readonly subdomain?: string;
   /** More of the EtcdGuard's spec. */
   readonly guard?: Readonly<Record<string, unknown>>;
-  /** Of each pod's container and its volumes, where data is kept; otherwise on a volume that outlives it. */
+  /** Where each pod keeps its data. The default is a volume that outlives the pod. */
   readonly data?: PodData;
 }
 
@@ -135,12 +133,12 @@ export class GuardedCluster {
     return startReplica(this.api, { program: this.#program });
   }
 
-  /** The webhook configuration of a component. */
+  /** Registers the webhook configuration of a component. */
   register(component: string): Promise<void> {
     return this.registerFrom(`components/${component}/webhook.yaml`);
   }
 
-  /** A webhook configuration of deploy/webhook, but with the address at which the replicas are here. */
+  /** Registers a webhook configuration from deploy/webhook, pointed at the local replicas. */
   async registerFrom(file: string): Promise<void> {
     const authorities = this.replicas.map(({ ca }) => ca).join('\n');
     await this.api.apply(await readShippedWebhooks(file, this.#balancer.port, authorities));
@@ -196,7 +194,7 @@ interface WithApi {
 export class GuardedEtcd {
   readonly etcd: EtcdCluster;
   readonly namespace: string;
-  /** What is run for a pod of this name instead of its member. */
+  /** What the kubelet runs instead of the etcd member, by pod name. */
   readonly insteadOf = new Map<string, KubeletOptions['run']>();
   readonly #cluster: WithApi;
   readonly #options: GuardedEtcdOptions;
@@ -233,7 +231,7 @@ export class GuardedEtcd {
     return guarded;
   }
 
-  /** Final DELETEs that were refused: there must never be any. */
+  /** The denials of the kubelets' final DELETE requests. There must never be any. */
   get refusals(): readonly string[] {
     return this.#kubelets.flatMap(({ refusals }) => refusals.map(({ message }) => message));
   }
@@ -277,7 +275,6 @@ export class GuardedEtcd {
     return { leader, first, second };
   }
 
-  /** kubectl delete pod */
   remove(...args: readonly string[]): Promise<CommandResult> {
     return this.#cluster.api.kubectl('delete', 'pod', `--namespace=${this.namespace}`, ...args);
   }
@@ -293,7 +290,7 @@ export class GuardedEtcd {
     });
   }
 
-  /** undefined: there is none. */
+  /** Returns undefined if the pod does not exist. */
   async readPod(name: string): Promise<KubeObject | undefined> {
     try {
       return await this.#cluster.api.admin.get(this.podPath(name));
@@ -327,7 +324,7 @@ export class GuardedEtcd {
     });
   }
 
-  /** Every member's pod is there, runs and is healthy; nothing is reserved; no node is cordoned. */
+  /** Restores the initial state: all pods run and are healthy, nothing is reserved, and no node is cordoned. */
   async makeWhole(): Promise<void> {
     this.insteadOf.clear();
     await this.applyGuard();
@@ -355,7 +352,7 @@ export class GuardedEtcd {
     await this.#cluster.api.apply(...members.map((member) => this.#manifest(member)));
   }
 
-  /** The reason that the API server has for a container that does not run, once it has one. */
+  /** Waits until the pod's status shows a waiting or terminated container. */
   async waitUntilDown(name: string): Promise<void> {
     await until(`the container of ${name} is down`, async () => {
       const pod = await this.readPod(name);
@@ -392,7 +389,7 @@ export class GuardedEtcd {
   }
 }
 
-/** A webhook configuration of deploy/webhook, but for what listens on this port of 127.0.0.1; `ca` is PEM. */
+/** Reads a webhook configuration from deploy/webhook, and points it at this port of 127.0.0.1. `ca` is PEM. */
 export async function readShippedWebhooks(file: string, port: number, ca: string) {
   const text = await readFile(`${MANIFESTS}${file}`, 'utf8');
   const configuration = configurationSchema.parse(parse(text));
@@ -411,7 +408,6 @@ export function parseLedger({ status }: KubeObject): Readonly<Record<string, Ent
   return statusSchema.parse(status ?? {}).disruptedPods ?? {};
 }
 
-/** As kubectl uncordon. */
 export async function uncordon(api: KubeApiserver, node: string): Promise<void> {
   await api.admin.patch(`/api/v1/nodes/${node}`, { spec: { unschedulable: null } });
 }

@@ -24,12 +24,12 @@ const podSchema = z.object({
   containers: z.tuple([z.looseObject({ image: z.string(), args: z.array(z.string()) })]),
 });
 
-/** Programs (main.js) by the tag of the image that stands for them. */
+/** Maps an image tag to the program (main.js) that runs in place of that image. */
 export type Images = Readonly<Record<string, string>>;
 
 /**
- * A cluster in which manifests install the guard: the Deployment's own controllers make its pods, which run as
- * processes with the arguments that they name, and reviews reach them through the Service.
+ * A cluster in which etcd-guard is installed from manifests. The real controllers create its pods, each pod runs as a
+ * local process with the pod's arguments, and reviews arrive through the Service.
  */
 export class InstalledGuard {
   readonly api: KubeApiserver;
@@ -44,7 +44,7 @@ export class InstalledGuard {
     this.#images = images;
   }
 
-  /** With nothing installed yet. */
+  /** Starts the cluster without installing etcd-guard. */
   static async start(images: Images): Promise<InstalledGuard> {
     const network = await startServiceNetwork();
     const api = await startKubeApiserver({ args: network.args });
@@ -103,7 +103,7 @@ export class InstalledGuard {
     };
   }
 
-  /** As a scheduler would. */
+  /** Binds new pods to a node, as a scheduler would. */
   #bindPods(): void {
     const bind = ({ metadata: { name }, spec }: KubeObject): void => {
       if (spec?.['nodeName'] !== undefined) return;
@@ -114,7 +114,7 @@ export class InstalledGuard {
           metadata: { name, namespace: 'etcd-guard' },
           target: { apiVersion: 'v1', kind: 'Node', name: NODE },
         })
-        // Bound by the event before, or gone.
+        // The pod was already bound after an earlier watch event, or has been deleted.
         .catch(() => undefined);
     };
     const handlers = {

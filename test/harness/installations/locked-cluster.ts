@@ -67,10 +67,10 @@ export class LockedCluster {
     await admin.delete(`${locks}/${name}`);
   }
 
-  /** As Helm does it: all of the component goes but its CRD. The guard's own webhooks are registered. */
+  /** Removes the component except for its CRD, as Helm does, and registers etcd-guard's main webhooks. */
   async removeComponent(): Promise<void> {
     const { api } = this;
-    // By SIGTERM, so that it gives the Lease back.
+    // Stop with SIGTERM, so that the replica releases the Lease.
     await this.guard.process.stop();
     await this.guard.stop();
     const files = ['rbac.yaml', 'webhook.yaml'].map((name) => fileURLToPath(new URL(name, CRD)));
@@ -94,7 +94,7 @@ function getPort({ https }: GuardProcess): number {
   return Number(https.split(':').at(-1));
 }
 
-/** The CRD, once it is served. */
+/** Installs the ExclusiveLock CRD, and waits until it is served. */
 export async function installLocks(api: KubeApiserver): Promise<void> {
   await kubectl(api, 'apply', '--validate=false', `--filename=${fileURLToPath(CRD)}`);
   await kubectl(api, 'wait', '--for=condition=Established', 'crd/exclusivelocks.etcd-guard.io');

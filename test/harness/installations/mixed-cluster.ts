@@ -8,7 +8,7 @@ import { startRoundRobin, type Listener } from '../network/loopback.ts';
 import type { ProcessExit } from '../processes/managed-process.ts';
 import { until } from '../processes/until.ts';
 
-/** old: the first release; new: as the sources are. */
+/** `old` is the first release, and `new` is built from the current sources. */
 export type Age = 'old' | 'new';
 
 /** A replica of either version. */
@@ -17,7 +17,7 @@ export interface Replica {
   readonly guard: GuardProcess;
 }
 
-/** `shipped` is what deploy/ has; `short` spares seconds where nobody asks while a replica leaves. */
+/** `shipped` is the value in deploy/. `short` saves time in tests that send no reviews during a shutdown. */
 const SHUTDOWN_DELAYS = { shipped: '5s', short: '1s' } as const;
 
 /**
@@ -26,12 +26,12 @@ const SHUTDOWN_DELAYS = { shipped: '5s', short: '1s' } as const;
  */
 export class MixedCluster {
   readonly api: KubeApiserver;
-  /** Of replicas that are started from now on. */
+  /** Applies to replicas that start from now on. */
   shutdownDelay: keyof typeof SHUTDOWN_DELAYS = 'shipped';
   readonly #programs: Readonly<Record<Age, string>>;
   readonly #authority: CertificateAuthority;
   readonly #balancer: Listener;
-  /** Addresses of those in rotation; the balancer has this list itself. */
+  /** The addresses of the replicas that get requests. The balancer reads this same array. */
   readonly #targets: string[];
   readonly #started: GuardProcess[] = [];
   readonly #etcds: GuardedEtcd[] = [];
@@ -51,7 +51,7 @@ export class MixedCluster {
     this.#targets = init.targets;
   }
 
-  /** Without any replica. */
+  /** Starts the cluster without any replica. */
   static async start(program: string): Promise<MixedCluster> {
     const programs = { old: await buildEarlierProgram(RELEASED), new: program };
     const api = await startKubeApiserver();
@@ -87,7 +87,7 @@ export class MixedCluster {
     return guard;
   }
 
-  /** Starts a replica; it is asked once it is ready. */
+  /** Starts a replica, and adds it to the balancer once it is ready. */
   async add(age: Age): Promise<Replica> {
     const guard = await this.startReplica(age);
     await until('the replica is ready', () => isReady(guard), { timeoutMs: 30_000 });
@@ -110,7 +110,7 @@ export class MixedCluster {
     return until('the replica has ended', () => guard.process.exited, { timeoutMs: 30_000 });
   }
 
-  /** Exactly these replicas, in this order; those that are there already stay. */
+  /** Adds and removes replicas until exactly these versions run, and returns them in this order. */
   async run(...ages: readonly Age[]): Promise<readonly GuardProcess[]> {
     const spare = [...this.#rotation];
     const kept = ages.map((age) => {

@@ -12,7 +12,7 @@ export function getClaimName(member: string): string {
   return `data-${member}`;
 }
 
-/** As a provisioner would: the claim gets a volume at once. */
+/** Marks the PVC as Bound at once, in place of a provisioner. */
 export async function bindClaim(
   { admin }: KubeApiserver,
   { metadata: { name, namespace }, status }: KubeObject,
@@ -20,7 +20,7 @@ export async function bindClaim(
   if (status?.['phase'] === 'Bound') return;
   const bound = { status: { phase: 'Bound' } };
   const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}/status`;
-  // It may be gone again.
+  // The PVC may already be deleted.
   await admin.patch(path, bound).catch(() => undefined);
 }
 

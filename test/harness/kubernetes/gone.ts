@@ -2,10 +2,7 @@ import type { KubeApiserver } from './kube-apiserver.ts';
 import { KubeError } from './kube-client.ts';
 import { HANG_TIMEOUT_MS, until } from '../processes/until.ts';
 
-/**
- * Waits until there is no object at this path of the API. Not by `kubectl wait`: old ones fail where
- * nothing is left to wait for.
- */
+/** Waits until the object at this API path is gone. Old versions of `kubectl wait` fail if it is already gone. */
 export async function waitUntilGone(
   { admin }: Pick<KubeApiserver, 'admin'>,
   path: string,

@@ -16,11 +16,11 @@ import { storeEtcd } from './store-etcd.ts';
 const START_ATTEMPTS = 3;
 /** Collects garbage less often, which trades memory for CPU. */
 const RARE_COLLECTION = { GOGC: '400' };
-/** It ends before there is much to collect. */
+/** kubectl exits before it has much garbage to collect. */
 const NO_COLLECTION = { GOGC: 'off' };
 
 export interface KubeApiserverOptions {
-  /** More command-line arguments; of two of the same name kube-apiserver takes the last. */
+  /** More arguments for kube-apiserver. If a flag is repeated, the last value applies. */
   readonly args?: readonly string[];
   /** An etcd to use as its store, which it does not stop. By default it starts its own. */
   readonly store?: EtcdCluster | undefined;
@@ -45,7 +45,7 @@ export async function startKubeApiserver(options: KubeApiserverOptions = {}): Pr
     try {
       return await KubeApiserver.start(binaries, options);
     } catch (error) {
-      // Between being found free and being bound a port can be taken.
+      // Another process can take a free port before the server binds it.
       if (attempt === START_ATTEMPTS || !/address already in use/.test(String(error))) throw error;
     }
   }
@@ -152,7 +152,7 @@ export class KubeApiserver {
     return this.#kubectl(args, '');
   }
 
-  /** As kubectl, with this on its stdin. */
+  /** Like `kubectl`, with `input` on stdin. */
   async kubectlWith(input: string, ...args: readonly string[]): Promise<CommandResult> {
     return this.#kubectl(args, input);
   }
@@ -237,14 +237,14 @@ export class KubeApiserver {
     const result = await execa(
       requireBinary('kubectl', this.binaries),
       [`--kubeconfig=${this.kubeconfig}`, ...args],
-      // Its cache of what the server offers goes below HOME.
+      // kubectl writes its discovery cache below HOME.
       { reject: false, input, env: { HOME: this.#parts.directory.path, ...NO_COLLECTION } },
     );
     return { exitCode: result.exitCode ?? 1, stdout: result.stdout, stderr: result.stderr };
   }
 }
 
-/** No node life cycle: the stand-in kubelet sends no heartbeats. */
+/** Omits the node lifecycle controller, because the stand-in kubelet sends no heartbeats. */
 const DEFAULT_CONTROLLERS: readonly string[] = [
   'statefulset',
   'replicaset',
@@ -324,7 +324,7 @@ async function buildServerArguments(init: {
     '--authorization-mode=Node,RBAC',
     '--allow-privileged=true',
     '--enable-admission-plugins=NodeRestriction',
-    // It would refuse pods until a controller has made the service account "default".
+    // This plugin would reject pods until a controller has created the service account "default".
     '--disable-admission-plugins=ServiceAccount',
     '--profiling=false',
   ];

@@ -43,7 +43,7 @@ const objectSchema = z.looseObject({
 });
 const listSchema = z.object({
   metadata: z.object({ resourceVersion: z.string() }),
-  // Items of a list leave it out where it is empty.
+  // An empty list may have null here.
   items: z.array(objectSchema).nullable(),
 });
 const resourcesSchema = z.object({
@@ -105,7 +105,7 @@ export interface KubeClientOptions {
 export class KubeClient {
   readonly #server: URL;
   readonly #agent: Agent;
-  /** Collections by `apiVersion kind`, with the namespace left open. */
+  /** Collection paths by `apiVersion kind`, with a placeholder for the namespace. */
   readonly #collections = new Map<string, string>();
   /** What was applied last, by the object's path. */
   readonly #applied = new Map<string, Readonly<Record<string, unknown>>>();
@@ -136,7 +136,7 @@ export class KubeClient {
     await this.#requestText('PATCH', path, { body: patch, contentType });
   }
 
-  /** As kubectl, but knows only what it has itself applied before. */
+  /** Like `kubectl apply`, but compares only with what this client has applied before. */
   async apply(object: unknown): Promise<void> {
     const said = objectFieldsSchema.parse(object);
     const { apiVersion, kind, metadata } = identitySchema.parse(object);
@@ -210,8 +210,8 @@ export class KubeClient {
   }
 
   /**
-   * Lists and watches a collection until the signal; begins anew whenever the watch ends,
-   * which the API server does every few minutes.
+   * Lists and watches a collection until the signal aborts. Starts again when the API server ends the watch, which it
+   * does every few minutes.
    */
   async watch(path: string, handlers: WatchHandlers, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {

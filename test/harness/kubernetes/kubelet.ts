@@ -6,9 +6,9 @@ import type { ProcessExit } from '../processes/managed-process.ts';
 
 /** What runs for a pod. */
 export interface RunningPod {
-  /** 127.0.0.1 otherwise. */
+  /** The default is 127.0.0.1. */
   readonly podIP?: string;
-  /** SIGTERM, and SIGKILL after this time; resolves when it has ended. */
+  /** Sends SIGTERM, and SIGKILL after `graceMs`. Resolves when the process has ended. */
   stop(graceMs: number): Promise<unknown>;
   /** Resolves when it ends by itself (or was stopped). */
   readonly exit?: Promise<ProcessExit>;
@@ -17,7 +17,7 @@ export interface RunningPod {
 export interface KubeletOptions {
   readonly api: KubeApiserver;
   readonly nodeName: string;
-  /** Starts what a pod stands for; resolves when it is ready. */
+  /** Starts the pod's process, and resolves when it is ready. */
   readonly run: (pod: KubeObject) => Promise<RunningPod>;
 }
 
@@ -78,7 +78,7 @@ export class Kubelet {
     this.#watching = this.#watch();
   }
 
-  /** Stops watching and ends what runs; the pods stay in the API as they are. */
+  /** Stops the watch and all pods' processes. The Pod objects stay unchanged. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#watching;
@@ -102,7 +102,7 @@ export class Kubelet {
       try {
         await this.#client.watch(path, handlers, signal);
       } catch {
-        // The API server is away, or this was stopped.
+        // The API server is unreachable, or the kubelet was stopped.
         await delay(FIRST_RETRY_MS, undefined, { signal }).catch(() => {});
       }
     }
@@ -161,7 +161,7 @@ class PodWorker {
     this.#starting = this.#start();
   }
 
-  /** Somebody else has set a condition that the pod's readiness waits for. */
+  /** Reports the pod's readiness again if its readiness gates have changed. */
   changed(pod: KubeObject): void {
     const open = areGatesOpen(pod);
     if (open === this.#gatesOpen) return;
@@ -170,14 +170,14 @@ class PodWorker {
     void this.#report(this.#reported.podIP, this.#reported.state);
   }
 
-  /** SIGTERM, the grace period, and then the DELETE that makes the pod go away. */
+  /** Stops the pod's process within the grace period, and then sends the final DELETE. */
   terminate(pod: KubeObject): void {
     if (this.#terminating) return;
     this.#terminating = true;
     void this.#terminate((pod.metadata.deletionGracePeriodSeconds ?? 30) * 1_000);
   }
 
-  /** Ends what runs and reports nothing any more. */
+  /** Stops the pod's process, and sends no more status updates. */
   async abandon(): Promise<void> {
     this.#terminating = true;
     this.#gone.abort();
@@ -225,7 +225,7 @@ class PodWorker {
         });
         return;
       } catch (error) {
-        // Gone, or another pod by now.
+        // The pod is gone, or a new pod has its name.
         if (error instanceof KubeError && (error.code === 404 || error.code === 409)) return;
         if (error instanceof KubeError) {
           this.#context.refused({ namespace, pod: name, code: error.code, message: error.message });
@@ -303,7 +303,7 @@ function condition(type: string, status: boolean): Readonly<Record<string, strin
   };
 }
 
-/** Null: ended by a signal, which containers report as SIGKILL's 137. */
+/** A null code means that a signal ended the process. It is reported as 137, the exit code for SIGKILL. */
 function terminated(code: number | null): ContainerState {
   const exitCode = code ?? 137;
   return { terminated: { exitCode, reason: exitCode === 0 ? 'Completed' : 'Error' } };
@@ -313,7 +313,7 @@ async function registerNode(client: KubeClient, name: string): Promise<void> {
   try {
     await client.create('/api/v1/nodes', { apiVersion: 'v1', kind: 'Node', metadata: { name } });
   } catch (error) {
-    // It may be there from an earlier kubelet of that name.
+    // An earlier kubelet may have registered this Node.
     if (!(error instanceof KubeError && error.reason === 'AlreadyExists')) throw error;
   }
   const now = new Date().toISOString();

@@ -18,7 +18,7 @@ export const NODE_CONTROLLER_ARGS = [
   '--node-eviction-rate=100',
   '--unhealthy-zone-threshold=1',
 ] as const;
-/** Who deletes the pods of a lost node: five tries 10 ms apart, then none until a taint changes. */
+/** The user that deletes the pods of a lost node. It tries five times, 10 ms apart, then waits for a taint change. */
 export const NODE_CONTROLLER = 'system:serviceaccount:kube-system:node-controller';
 /** The stand-in for a storage system, such as Longhorn, that frees the volumes of a lost node. */
 export const STORAGE_SYSTEM = 'system:serviceaccount:storage:storage-system';
@@ -43,7 +43,7 @@ export function getReadiness({ status }: KubeObject): string | undefined {
 export interface LostNode {
   /** Why force deletions of the storage system were refused, in order; each is tried again. */
   readonly refusals: readonly string[];
-  /** Resumes the heartbeats, and waits until the taint is off. Its pods' status is for its kubelet to report. */
+  /** Resumes the heartbeats, and waits until the taint is removed. Does not update the pods' status. */
   recover(): Promise<void>;
   /** Ends the storage system, and leaves the Node as it is. */
   stop(): Promise<void>;
@@ -110,7 +110,7 @@ export class Heartbeats {
   }
 }
 
-/** Runs a step again and again, whether it fails or not. Returns what stops that. */
+/** Repeats a step, even if it fails. Returns a function that stops the loop. */
 function repeat(step: () => Promise<void>, intervalMs: number): () => Promise<void> {
   const stopping = new AbortController();
   const running = (async () => {

@@ -42,9 +42,9 @@ const data = z.looseObject({ data: z.record(z.string(), z.string()).default({}) 
 export interface PodProcessesOptions {
   /** From `allocateAddresses`. */
   readonly getAddress: (namespace: string, pod: string) => string;
-  /** The directory in which each claim gets one that outlives its pods; otherwise claims are as emptyDirs. */
+  /** Each PVC gets a subdirectory here that outlives its pods. Without this option, PVCs behave like emptyDirs. */
   readonly claimsDirectory?: string;
-  /** Files that the image has, by their paths; any may be run. */
+  /** The contents of the image's files, by path. All are executable. */
   readonly image?: Readonly<Record<string, string>>;
 }
 
@@ -60,9 +60,9 @@ export function allocateAddresses(network: string): PodProcessesOptions['getAddr
 }
 
 /**
- * Runs the command of each pod's first container, with its variables and the files of its Secrets and ConfigMaps, on
- * a loopback address of its own: its etcd is told just what the pod's object says. What it writes is gone with the pod,
- * except on claims in `claimsDirectory`.
+ * Runs the command of each pod's first container on its own loopback address, with the pod's variables, Secrets and
+ * ConfigMaps. So only the Pod object configures etcd. Its files are deleted with the pod, except those on PVCs in
+ * `claimsDirectory`.
  */
 export function createCommandRunner(
   api: KubeApiserver,
@@ -155,7 +155,7 @@ async function linkClaims(
     const claim = volumes.find((one) => one.name === name)?.persistentVolumeClaim;
     if (claim === undefined) continue;
     const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${claim.claimName}`;
-    // By its uid: a new claim of an old name is empty.
+    // Use the uid, so that a new PVC with an old name starts empty.
     const volume = join(claimsDirectory, (await admin.get(path)).metadata.uid ?? '');
     await mkdir(volume, { recursive: true });
     await mkdir(dirname(localizeHere(mountPath)), { recursive: true });
@@ -200,7 +200,7 @@ export async function runScheduler(
     const path = `/api/v1/namespaces/${namespace}/pods/${name}/binding`;
     return admin.requestText('POST', path, binding).then(
       () => true,
-      // Bound by the event before, or gone.
+      // The pod was already bound after an earlier watch event, or has been deleted.
       (error: unknown) => error instanceof KubeError && [404, 409].includes(error.code),
     );
   };
@@ -216,7 +216,7 @@ export async function runScheduler(
   };
   while (!signal.aborted) {
     await admin.watch('/api/v1/pods', handlers, signal).catch(() => undefined);
-    // The API server was away, or this has ended.
+    // The API server was unreachable, or the scheduler was stopped.
     await delay(100, undefined, { signal }).catch(() => undefined);
   }
 }

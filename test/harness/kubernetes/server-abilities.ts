@@ -41,13 +41,13 @@ export async function hasCel({ admin }: Server): Promise<boolean> {
   return JSON.stringify(kept).includes(`"${field}"`);
 }
 
-/** Whether it can refuse requests by policies of its own, without a webhook. */
+/** True if the server supports ValidatingAdmissionPolicies. */
 export async function hasAdmissionPolicies({ admin }: Server): Promise<boolean> {
   const resources = await admin.requestText('GET', '/apis/admissionregistration.k8s.io/v1');
   return resources.includes('"validatingadmissionpolicies"');
 }
 
-/** Whether webhooks can be asked under conditions. */
+/** True if the server supports `matchConditions` on webhooks. */
 export async function hasMatchConditions({ admin }: Server): Promise<boolean> {
   const kept = await admin.create('/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations?dryRun=All', {
     apiVersion: 'admissionregistration.k8s.io/v1',
@@ -66,7 +66,7 @@ export async function hasMatchConditions({ admin }: Server): Promise<boolean> {
   return JSON.stringify(kept).includes('"matchConditions"');
 }
 
-/** Whether budgets can say which pods may always be evicted. */
+/** True if the server supports `unhealthyPodEvictionPolicy` in PodDisruptionBudgets. */
 export async function hasEvictionPolicies(server: Server): Promise<boolean> {
   const apiVersion = await readBudgetVersion(server);
   const kept = await server.admin.create(`/apis/${apiVersion}/namespaces/default/poddisruptionbudgets?dryRun=All`, {

@@ -30,7 +30,7 @@ export interface CertificateRequest {
   readonly names?: readonly string[];
   readonly notBefore?: Date;
   readonly notAfter?: Date;
-  /** Otherwise it serves for servers and clients. */
+  /** By default the certificate is valid for both servers and clients. */
   readonly serverOnly?: boolean;
 }
 
@@ -45,7 +45,7 @@ export interface CertificateFiles {
   readonly keyFile: string;
 }
 
-/** A certificate authority for one test; what it issues serves for servers and clients. */
+/** A certificate authority for one test. */
 export class CertificateAuthority {
   /** PEM */
   readonly cert: string;
@@ -130,8 +130,8 @@ export class CertificateAuthority {
 }
 
 /**
- * A certificate that signs itself. As cert-manager's SelfSigned issuer makes it, it may sign no other; with `isCa` it
- * is as `openssl req -x509` makes it.
+ * Creates a self-signed certificate. By default it can't sign others, like one from cert-manager's SelfSigned issuer.
+ * With `isCa` it can, like one from `openssl req -x509`.
  */
 export async function createSelfSigned(names: readonly string[], isCa = false): Promise<Certificate> {
   const keys = await generateKeys();

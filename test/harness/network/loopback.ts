@@ -4,9 +4,8 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import getPort from 'get-port';
 
 /**
- * Below the range that the kernel takes outgoing ports from: clients dial a stopped
- * server's port over and over, and from a port in that range one of them would sooner or
- * later connect to itself and keep the port.
+ * These ports are below the kernel's ephemeral range. A client that keeps dialing a stopped server's port in that range
+ * would eventually connect to itself, and block the port.
  */
 const FIRST_PORT = 15_000;
 const LAST_PORT = 32_000;

@@ -7,7 +7,7 @@ import { getBoundAddress } from '../../../src/webhook/server/listen.ts';
 export interface Proxy {
   /** host:port */
   readonly address: string;
-  /** What it was asked for, as `name:port`, one entry a connection. */
+  /** The target of each connection, as `name:port`. */
   readonly asked: readonly string[];
   close(): void;
 }

@@ -8,13 +8,13 @@ import { stringify } from 'yaml';
 import { createTemporaryDirectory } from '../processes/reaper.ts';
 
 /**
- * Takes the API server's calls to webhooks behind a Service to processes of this machine, as kube-proxy does to
- * pods: by the API server's own egress proxy, since the addresses of Services lead nowhere here.
+ * Routes the API server's calls to a webhook Service to local processes, in place of kube-proxy. It acts as the API
+ * server's egress proxy, because Service addresses are not reachable here.
  */
 export interface ServiceNetwork {
-  /** For the API server. */
+  /** Flags for the API server. */
   readonly args: readonly string[];
-  /** Addresses (host:port) of what is ready; each connection goes to the next one. */
+  /** The ready endpoints (host:port). They get connections in turn. */
   readonly endpoints: Set<string>;
   close(): Promise<void>;
 }

@@ -24,7 +24,7 @@ interface Parts {
   readonly cleanUp: () => Promise<void>;
 }
 
-/** A stand-in operator with three nodes for its etcd, whose pods are real processes, as its user sees it. */
+/** An etcd that the stand-in operator runs as real processes on three nodes. Its methods are the user's actions. */
 export class OperatedEtcd {
   readonly operator: StandInOperator;
   readonly #parts: Parts;

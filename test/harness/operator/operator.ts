@@ -39,7 +39,7 @@ export type ClusterSpec = z.input<typeof clusterSpecSchema>;
 
 interface Cluster extends z.infer<typeof clusterSpecSchema> {
   readonly object: KubeObject;
-  /** By their ordinals. */
+  /** Sorted by ordinal. */
   readonly members: readonly KubeObject[];
   /** The names of all pods, claims and Services in the namespace. */
   readonly existing: ReadonlySet<string>;
@@ -180,7 +180,7 @@ export class StandInOperator {
   async #removeMember(cluster: Cluster, etcd: Membership, member: KubeObject): Promise<void> {
     const name = getName(member);
     const listed = etcd.find(name);
-    // What follows comes at once, while the others may still be electing a leader.
+    // The deletions follow at once, while the other members may still be electing a leader.
     if (listed !== undefined) await etcd.remove(listed);
     if (cluster.teardown === 'Finalizer') {
       if (!(await this.#deleteAll(cluster, PODS, [name]))) return;

@@ -7,8 +7,8 @@ import { parseBytes, workload } from '../../deploy/pods.ts';
 const PERCENTAGE = /--max-old-space-size-percentage=(\d+)/;
 
 /**
- * What the image sets for Node and malloc. The heap is as large as Node makes it in a container with the
- * memory limit of the Deployment: outside of one it would be a share of the machine's memory.
+ * Returns the image's variables for Node and malloc. The heap size is computed from the Deployment's memory limit,
+ * because outside a container Node would compute it from the machine's memory.
  */
 export function readContainerEnvironment(): Readonly<Record<string, string>> {
   const variables = parseEnv(readFileSync(join(ROOT, 'deploy/webhook/node.env'), 'utf8'));

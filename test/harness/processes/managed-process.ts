@@ -14,10 +14,10 @@ const OUTPUT_IN_ERRORS = 4 * 1024;
 export interface ProcessOptions {
   /** Its name in errors. The default is the command's name. */
   readonly name?: string;
-  /** The whole environment; this process's own otherwise. */
+  /** The complete environment. The default is this process's environment. */
   readonly env?: NodeJS.ProcessEnv;
   readonly cwd?: string;
-  /** Polled until it is true; while it throws, the process is not ready either. */
+  /** Polled until it returns true. An exception counts as not ready. */
   readonly ready?: (started: ManagedProcess) => Promise<boolean> | boolean;
   readonly readyTimeoutMs?: number;
 }
@@ -53,7 +53,7 @@ export class ManagedProcess {
       });
     }
     this.exit = new Promise((resolve) => {
-      // 'exit' and not 'close' frees the id: the pipes may be held open by a grandchild.
+      // The pid is free after 'exit'. 'close' can come later, if a grandchild holds the pipes open.
       child.once('exit', (code, signal) => {
         forgetProcess(pid);
         this.#exited = { code, signal };
@@ -62,9 +62,7 @@ export class ManagedProcess {
     });
   }
 
-  /**
-   * Resolves when the process is ready; if it ends first or takes too long, it is ended and its output is in the error.
-   */
+  /** Resolves when the process is ready. If it exits or times out first, kills it and rejects with its output. */
   static async start(command: string, args: readonly string[], options: ProcessOptions = {}): Promise<ManagedProcess> {
     const name = options.name ?? basename(command);
     const child = spawn(command, args, {
@@ -105,7 +103,7 @@ export class ManagedProcess {
 
   /** Sends a signal, if the process still runs. */
   sendSignal(signal: NodeJS.Signals): void {
-    // Never by a bare process id: once it has ended, that may be another's.
+    // Don't signal by pid: after the exit, another process may have that pid.
     if (this.running) this.#child.kill(signal);
   }
 
@@ -198,7 +196,7 @@ export class ManagedProcess {
 }
 
 const STOP_MS = 5_000;
-/** After the name in brackets: stopped, or no more than a zombie. */
+/** Matches the /proc stat line of a stopped, zombie or dead thread. The state follows the name in parentheses. */
 const STOPPED = /\) [TZX] [^)]*$/;
 
 /**

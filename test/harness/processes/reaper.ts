@@ -6,10 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /**
- * A shell that is told what this process has started and made, and clears it away when
- * its stdin ends. That happens however this process goes, also by SIGKILL, which is how a
- * test runner ends a worker that hangs, so that neither exit handlers nor signal handlers
- * are needed here.
+ * A shell script that reads which processes and directories this process has created, and removes them when its stdin
+ * closes. That also happens when the test runner ends a hanging worker with SIGKILL, so no exit or signal handlers are
+ * needed.
  */
 const SCRIPT = `
 trap '' INT TERM HUP
@@ -49,17 +48,17 @@ function startReaper(): ChildProcess {
   return reaper;
 }
 
-/** The process is ended, by its id, should it outlive this one. */
+/** Makes the reaper kill this pid if it outlives this process. */
 export function reapProcess(pid: number): void {
   sendToReaper(`started ${pid}`);
 }
 
-/** The process has ended: its id may soon be someone else's. */
+/** Unregisters a process that has exited, because its pid may be reused. */
 export function forgetProcess(pid: number): void {
   sendToReaper(`ended ${pid}`);
 }
 
-/** Clears everything away now, and resolves when that is done: for a program that is interrupted. */
+/** Kills all registered processes and removes all temporary directories now. */
 export async function reapEverything(): Promise<void> {
   const reaper = current;
   current = undefined;

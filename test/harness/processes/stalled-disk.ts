@@ -12,13 +12,13 @@ const WATCH_MS = 100;
 const DYING = /^(State:\tZ|ShdPnd:\t\w+[13579bdf]\w\w$)/m;
 
 export interface StalledDisk {
-  /** Lets the calls that hang go on. May be called twice, and after etcd has ended. */
+  /** Resumes the hanging fsync calls. May be called twice, and after etcd has ended. */
   end(): Promise<void>;
 }
 
 /**
- * Makes each fsync of a running etcd's write-ahead log hang, from the return on: the member stalls at its next write,
- * and still answers Status. Killing it ends the stall.
+ * Makes each fsync of a running etcd's write-ahead log hang, once this function has returned. The member stalls at its
+ * next write, but still answers Status. Killing the member ends the stall.
  */
 export async function stallDisk(pid: number): Promise<StalledDisk> {
   const args = (await readFile(`/proc/${pid}/cmdline`, 'utf8')).split('\0');
@@ -31,17 +31,17 @@ export async function stallDisk(pid: number): Promise<StalledDisk> {
       '--follow-forks',
       `--attach=${pid}`,
       `--trace=${SYNCS}`,
-      // A commit of the database that hangs would hold up Status, too.
+      // Stall only the WAL: a hanging database commit would block Status too.
       ...(await listOpenLogs(pid)).map((path) => `--trace-path=${path}`),
       `--inject=${SYNCS}:delay_enter=${DAY_IN_SECONDS}s`,
       '--output=/dev/null',
     ],
-    // Printed once it holds all threads.
+    // strace prints this once it has attached to all threads.
     { ready: ({ output }) => output.includes(`Process ${pid} attached`) },
   );
   // The kernel resumes the threads of a tracer that dies.
   const end = async (): Promise<void> => void (await strace.kill());
-  // strace would hold a killed etcd, too, and whoever waits for its end.
+  // strace would keep a killed etcd from exiting.
   const watch = setInterval(() => void isDying(pid).then((dying) => (dying ? end() : undefined)), WATCH_MS);
   void strace.exit.then(() => clearInterval(watch));
   return { end };

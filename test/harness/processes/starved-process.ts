@@ -73,7 +73,7 @@ function sendSignal(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
   } catch {
-    // It has just ended, which the next reading tells.
+    // The process has just exited. The next read of its processor time detects that.
   }
 }
 

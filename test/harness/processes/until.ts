@@ -5,7 +5,7 @@ export const HANG_TIMEOUT_MS = 60_000;
 
 export interface UntilOptions {
   readonly timeoutMs?: number;
-  /** Otherwise 50 ms, and more in a long wait with a probe that is costly. */
+  /** The default is 50 ms, which grows during a long wait if the probe is slow. */
   readonly intervalMs?: number;
   /** Ends the wait early, with the signal's reason. */
   readonly signal?: AbortSignal;
@@ -14,10 +14,9 @@ export interface UntilOptions {
 type Probe<T> = () => Promise<T | undefined | false> | T | undefined | false;
 
 /**
- * Polls until the probe gives something other than undefined or false, and returns that.
- * A probe that throws counts as "not yet", and its last error is the cause of the
- * timeout's; one that hangs does not outlast the deadline. So what must hold at every poll
- * has to be collected, and asserted after the wait.
+ * Polls until the probe returns something other than undefined or false, and returns that value. The deadline also
+ * applies to a probe that hangs. An exception counts as "not yet", and the last one becomes the timeout's cause. So
+ * don't assert inside a probe: collect the values, and assert after the wait.
  */
 export async function until<T>(
   what: string,

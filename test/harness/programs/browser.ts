@@ -1,7 +1,7 @@
 import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core';
 import { requireBinary } from './require-binary.ts';
 
-/** Starts the Chromium of this machine, without a window; whoever starts it closes it. */
+/** Starts this machine's Chromium in headless mode. The caller must close it. */
 export function startBrowser(): Promise<Browser> {
   return chromium.launch({
     executablePath: requireBinary('chromium'),
@@ -14,7 +14,7 @@ export function startBrowser(): Promise<Browser> {
 /** A page, and the problems that it has reported. */
 export interface OpenedPage {
   readonly page: Page;
-  /** Errors and warnings of its console, scripts that failed, violations of its policy, dialogs. */
+  /** Console errors and warnings, script failures, Content Security Policy violations, and dialogs. */
   readonly complaints: readonly string[];
   readonly close: () => Promise<void>;
 }
@@ -29,7 +29,7 @@ export async function openPage(
   const page = await context.newPage();
   const complaints: string[] = [];
   page.on('console', (message) => {
-    // Violations of the policy are among the errors.
+    // Content Security Policy violations appear as console errors.
     if (['error', 'warning'].includes(message.type())) complaints.push(message.text());
   });
   page.on('pageerror', (error) => complaints.push(error.message));
@@ -38,7 +38,7 @@ export async function openPage(
     void dialog.dismiss();
   });
   page.on('requestfailed', (request) => {
-    // A stream ends with its page.
+    // The event stream always fails when its page closes.
     if (!request.url().includes('/events')) complaints.push(`failed: ${request.url()}`);
   });
   await page.goto(url);

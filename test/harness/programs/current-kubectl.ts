@@ -1,6 +1,6 @@
 import { runProvider } from './provided.ts';
 
-/** A kubectl whose kustomize knows components. Throws, with what the script says, if there is none. */
+/** Returns the path of a kubectl whose kustomize supports components. Throws if there is none. */
 export async function findCurrentKubectl(): Promise<string> {
   const { exitCode, stdout, stderr } = await runProvider('kubectl.sh');
   if (exitCode === 0) return stdout;

@@ -39,7 +39,7 @@ export const LAST_OF_0_5 = 'a1b2a0647b2e69ab6d9cb86b3a4fb32b8b623449';
 /** The latest release, 0.5.0. scripts/e2e-release.sh reads this line, and upgrades from it. */
 export const LATEST_RELEASE = 'a1b2a0647b2e69ab6d9cb86b3a4fb32b8b623449';
 
-/** main.js of an earlier revision, built as that one builds itself, with the packages of today. */
+/** Builds an earlier revision with its own build setup and the current packages. Returns the path of main.js. */
 export async function buildEarlierProgram(revision: string): Promise<string> {
   const commit = await resolveCommit(revision);
   const kept = join(getCache(), `program-${commit}-${await readCurrentPackages()}`);
@@ -54,7 +54,7 @@ export async function readEarlierFile(path: string, revision: string): Promise<s
   return stdout;
 }
 
-/** Puts a folder of that revision into another one. */
+/** Extracts the folder `path` of a revision into the directory `into`. */
 export async function unpackEarlierTree(revision: string, path: string, into: string): Promise<void> {
   const commit = await resolveCommit(revision);
   const archive = `${into}.tar`;
@@ -62,7 +62,7 @@ export async function unpackEarlierTree(revision: string, path: string, into: st
   await execa('tar', ['-xf', archive, '-C', into]);
 }
 
-/** Throws where it is not there, as in a shallow clone. */
+/** Throws if the released commit is missing, as in a shallow clone. */
 export async function requireHistory(): Promise<void> {
   await resolveCommit(RELEASED);
 }

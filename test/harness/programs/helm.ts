@@ -1,6 +1,6 @@
 import { runProvider } from './provided.ts';
 
-/** A real Helm. Throws, with what the script says, if there is none. */
+/** Returns the path of Helm. Throws if there is none. */
 export async function findHelmBinary(): Promise<string> {
   const { exitCode, stdout, stderr } = await runProvider('helm.sh');
   if (exitCode === 0) return stdout;

@@ -5,8 +5,8 @@ const SCRIPT = 'kubernetes.sh';
 const NONE = 3;
 
 /**
- * The directory with kube-apiserver, kubectl and kube-controller-manager; undefined if there is none, and
- * then the script has said why.
+ * Returns the directory with kube-apiserver, kubectl and kube-controller-manager. If there is none, the script prints
+ * the reason and the result is undefined.
  */
 export async function findKubernetesBinaries(
   ...flags: readonly ('--quick' | '--oldest')[]

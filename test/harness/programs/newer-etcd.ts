@@ -1,8 +1,7 @@
 import { runProvider } from './provided.ts';
 
 /**
- * The directory with etcd and etcdctl one minor version newer than those installed; throws, with what the script says,
- * if there is none.
+ * Returns the directory with etcd and etcdctl one minor version newer than those installed. Throws if there is none.
  */
 export async function findNewerEtcd(): Promise<string> {
   const { exitCode, stdout, stderr } = await runProvider('newer-etcd.sh');

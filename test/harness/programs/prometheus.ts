@@ -79,7 +79,7 @@ export class Prometheus {
     this.#directory = directory;
   }
 
-  /** The answer to an expression that gives an instant vector, as of now. */
+  /** Evaluates an expression that returns an instant vector. */
   async query(expression: string): Promise<readonly Sample[]> {
     const parameters = new URLSearchParams({ query: expression });
     const response = await fetch(`${this.url}/api/v1/query?${parameters.toString()}`);
@@ -88,7 +88,7 @@ export class Prometheus {
     return data.result.map(({ metric, value }) => ({ labels: metric, value: Number(value[1]) }));
   }
 
-  /** The answer once it satisfies the condition (has any sample, unless told otherwise). */
+  /** Repeats a query until its result satisfies the condition. By default, any sample does. */
   async waitFor(
     expression: string,
     condition: (samples: readonly Sample[]) => boolean = (samples) => samples.length > 0,

@@ -3,7 +3,6 @@ import { requireBinary } from './require-binary.ts';
 
 export interface PromtoolVerdict {
   readonly ok: boolean;
-  /** promtool's output. */
   readonly output: string;
 }
 
@@ -29,6 +28,6 @@ export async function testRules(...files: readonly string[]): Promise<PromtoolVe
 
 async function promtool(args: readonly string[], input = ''): Promise<PromtoolVerdict> {
   const result = await execa(requireBinary('promtool'), args, { input, reject: false, all: true });
-  // `check metrics` exits with 3 for mere style, which is a finding here all the same.
+  // `check metrics` exits with 3 for style problems. They count as failures too.
   return { ok: result.exitCode === 0, output: result.all };
 }

@@ -8,9 +8,9 @@ import { until } from '../processes/until.ts';
 export interface TmuxOptions {
   readonly columns: number;
   readonly rows?: number;
-  /** Of the shell and what is run in it, beside PATH. */
+  /** The shell's environment, in addition to PATH. */
   readonly env?: Readonly<Record<string, string>>;
-  /** bash without start-up files otherwise. */
+  /** The default is bash without start-up files. */
   readonly shell?: readonly string[];
 }
 
@@ -69,17 +69,17 @@ export class Tmux {
     return started;
   }
 
-  /** The lines on the screen, blanks at their ends and empty lines below left out. */
+  /** Returns the text on the screen, without trailing spaces and trailing empty lines. */
   async readScreen(): Promise<string> {
     return (await this.#tmux('capture-pane', '-p')).trimEnd();
   }
 
-  /** The same, with colours, as escape sequences. */
+  /** Like `readScreen`, with colours as escape sequences. */
   async readColored(): Promise<string> {
     return (await this.#tmux('capture-pane', '-p', '-e')).trimEnd();
   }
 
-  /** All that can be scrolled back to, and the screen. */
+  /** Returns the scrollback buffer and the screen. */
   async readScrollback(): Promise<string> {
     return (await this.#tmux('capture-pane', '-p', '-S', '-')).trimEnd();
   }
@@ -94,12 +94,12 @@ export class Tmux {
     return this.#tmux('display-message', '-p', `#{${name}}`);
   }
 
-  /** Types the text, and nothing more. */
+  /** Types the text without pressing Enter. */
   async type(text: string): Promise<void> {
     await this.#tmux('send-keys', '-l', '--', text);
   }
 
-  /** `Enter`, `Tab`, `C-c` */
+  /** Presses keys by their tmux names, such as `Enter`, `Tab` or `C-c`. */
   async press(...keys: readonly string[]): Promise<void> {
     await this.#tmux('send-keys', ...keys);
   }

@@ -1,7 +1,7 @@
 import { afterAll, vi } from 'vitest';
 import { reapEverything } from '../processes/reaper.ts';
 
-// Files share a process: what one leaves, also after a failure, must not reach the next.
+// Test files share a process, so clean up after each file, even if it failed.
 afterAll(async () => {
   vi.unstubAllEnvs();
   await reapEverything();

@@ -30,7 +30,7 @@ export async function buildProgram(sourceUrl = ''): Promise<TemporaryDirectory &
   return { ...directory, program: join(directory.path, 'main.js') };
 }
 
-/** Once a run, for all projects that ask for it. */
+/** Builds the program once per run, and shares it between the projects. */
 export async function setup({ vitest }: TestProject): Promise<(() => Promise<void>) | undefined> {
   const root = vitest.getRootProject();
   if ('program' in root.getProvidedContext()) return undefined;

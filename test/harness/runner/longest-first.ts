@@ -8,7 +8,6 @@ const WEIGHTS: Readonly<Record<string, number>> = { integration: 1, e2e: 1.5, ol
 const WAITING = /\/(alerts|claims|control-plane|controllers|install|last-copy|operators)\.test\.ts$/;
 const WAITING_BYTES = 20_000;
 
-/** What the order of test files depends on. */
 export interface Sized {
   readonly project: string;
   readonly bytes: number;

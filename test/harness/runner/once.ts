@@ -1,8 +1,8 @@
 import { describe, test } from 'vitest';
 
-/*
- * For files that run a second time, on the oldest Kubernetes: what does not depend on the version of the API server is
- * tried in the first run alone.
+/**
+ * Some files run a second time, on the oldest Kubernetes. That run omits the tests that don't depend on the API
+ * server's version.
  */
 const IS_SECOND_RUN = process.env['ON_OLDEST_KUBERNETES'] !== undefined;
 
@@ -18,7 +18,7 @@ export function casesOnce<T>(cases: readonly T[]): readonly T[] {
 
 const IS_WITHOUT_NIGHTLY = process.env['WITHOUT_NIGHTLY'] === 'true';
 
-/** For tests that only vary a version, or repeat others with more weight: `ci` and `main` omit them. */
+/** For tests that only vary a version, or are heavier variants of others. `ci` and `main` omit them. */
 export const describeNightly: Declare = IS_WITHOUT_NIGHTLY ? () => undefined : describe;
 export const testNightly: Declare = IS_WITHOUT_NIGHTLY ? () => undefined : test;
 

@@ -23,14 +23,14 @@ const PART_PATTERNS: readonly (readonly [RegExp, string])[] = [
   [/\b(buildEarlierProgram|readEarlierFile)\(/, 'history'],
   [/requirePlatform\('linux'\)/, 'linux'],
 ];
-/** Of the names that requireBinary is given: bash is everywhere, the others come with kube-apiserver. */
+/** Programs that need no entry in NEEDS: bash is everywhere, and the others come with kube-apiserver. */
 const NO_PARTS = new Set(['bash', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl']);
 
 function readText(file: string): string {
   return readFileSync(join(ROOT, file), 'utf8');
 }
 
-/** The file and all of test/ that it imports, directly or not; imports of types need nothing. */
+/** Returns the file and all files of test/ that it imports, directly or not. Type imports are ignored. */
 function collectImports(file: string, found = new Set<string>()): ReadonlySet<string> {
   if (found.has(file)) return found;
   found.add(file);
@@ -68,7 +68,7 @@ describe('the table of parts', () => {
   });
 
   test('lists no other tests, which need no parts', () => {
-    // This one names parts without asking for them.
+    // This file mentions parts, but does not use them.
     const own = relative(ROOT, import.meta.filename);
     const others = FILES.filter((file) => !isOfProcesses(file) && file !== own);
     expect(others.length).toBeGreaterThan(100);
@@ -79,7 +79,7 @@ describe('the table of parts', () => {
     const unnamed = FILES.filter((file) => isOfProcesses(file))
       .flatMap((file) => [...collectImports(file)])
       .filter((file) => /(?<!function )requireBinary\((?!')/.test(readText(file)));
-    // It puts what every system has into a PATH of its own.
+    // That test builds its own PATH from programs that every system has.
     expect([...new Set(unnamed)]).toEqual(['test/integration/deploy-scripts.test.ts']);
   });
 });

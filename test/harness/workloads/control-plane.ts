@@ -96,7 +96,7 @@ export class ControlPlane {
     return api.admin.requestText('POST', `${PODS}/${name}/eviction`, eviction).catch(String);
   }
 
-  /** Its member ends with the node, and comes back with it. */
+  /** Simulates a reboot of the node by stopping and restarting its member. */
   async reboot(node: string): Promise<void> {
     await this.etcd.stopMember(node);
     this.#count();
@@ -105,7 +105,7 @@ export class ControlPlane {
     await uncordon(this.cluster.api, node);
   }
 
-  /** Each member has a stand-in that runs. */
+  /** Waits until each member has a running stand-in pod. */
   async waitUntilWhole(): Promise<void> {
     await until('a stand-in on each node', async () => {
       const pods = await this.listStandIns();
@@ -199,7 +199,7 @@ function getNode({ spec }: KubeObject): string | undefined {
   return specSchema.parse(spec ?? {}).nodeName;
 }
 
-/** As k3s and RKE2 have them: the client certificate ends with the CA. */
+/** Returns certificate files like those of k3s and RKE2, which append the CA to the client certificate. */
 async function getCertificateFiles({ certificates }: EtcdCluster) {
   if (certificates === undefined) throw new Error('its clients need certificates');
   const { caFile, certFile: own, keyFile } = certificates;

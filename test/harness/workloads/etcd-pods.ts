@@ -10,19 +10,16 @@ const readinessSchema = z.looseObject({
 
 export interface EtcdPodOptions {
   readonly nodeName: string;
-  /** The headless Service by which it has a name in DNS, as pods of StatefulSets do. */
+  /** The headless Service that gives the pod a DNS name, as in a StatefulSet. */
   readonly subdomain?: string | undefined;
   readonly namespace?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
-  /** Where its data is; otherwise on its node. */
+  /** The PVC that holds the data. By default the data is on the node. */
   readonly claimName?: string | undefined;
 }
 
-/**
- * The manifest of a pod that stands for an etcd member: same name, its client port declared, its data on a
- * volume that outlives it.
- */
+/** Returns a pod manifest with the member's name, its client port, and a data volume that outlives the pod. */
 export function etcdPod(member: Pick<EtcdMember, 'name' | 'port'>, options: EtcdPodOptions): Record<string, unknown> {
   const { nodeName, namespace = 'default', labels = { app: 'etcd' }, annotations = {} } = options;
   const { subdomain, claimName } = options;
@@ -60,8 +57,8 @@ export function claim(name: string, namespace = 'default'): Record<string, unkno
 }
 
 /**
- * Lets a stand-in kubelet run the cluster's members: the pod's end is its member's end, and
- * a new pod of that name starts the member again, on the data it had.
+ * Lets a stand-in kubelet run the cluster's members. A member stops with its pod, and a new pod of the same name
+ * restarts it with its old data.
  */
 export function createMemberRunner(cluster: EtcdCluster): KubeletOptions['run'] {
   return async ({ metadata: { name } }) => {

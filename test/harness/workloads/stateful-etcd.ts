@@ -9,17 +9,17 @@ import { findFreePort } from '../network/loopback.ts';
 const PODS = '/api/v1/namespaces/default/pods';
 
 export interface StatefulEtcdOptions {
-  /** Of the StatefulSet and its EtcdGuard; also the pods' label `app` and the start of their names. */
+  /** The name of the StatefulSet and its EtcdGuard. It is also the pods' label `app` and their name prefix. */
   readonly name: string;
   /** The last byte of the first member's loopback address; the others follow. */
   readonly firstHost: number;
   readonly podManagementPolicy?: 'OrderedReady' | 'Parallel';
   /** More labels of the pods. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** More of the EtcdGuard's spec; null: there is none. */
+  /** More fields for the EtcdGuard's spec. With null, no EtcdGuard is created. */
   readonly guard?: Readonly<Record<string, unknown>> | null;
   readonly etcd?: EtcdClusterOptions;
-  /** The pods' spec instead of one that names the client port. */
+  /** Replaces the default pod spec, which declares the client port. */
   readonly spec?: (etcd: EtcdCluster) => unknown;
   /** Each pod has its data on a claim of its own, `data-POD`. */
   readonly claims?: boolean;
@@ -30,15 +30,15 @@ export interface StatefulEtcdOptions {
 type SetOptions = Pick<StatefulEtcdOptions, 'name' | 'podManagementPolicy' | 'labels' | 'claims'>;
 
 /**
- * Three members as the pods of a StatefulSet, each on a node of its own, to which the pods are bound
- * as a scheduler would; the real controller makes them, once a controller manager runs.
+ * A StatefulSet of three members. The real controller creates the pods, so a controller manager must run. This class
+ * binds each pod to its own node.
  */
 export class StatefulEtcd {
   readonly etcd: EtcdCluster;
   readonly #api: KubeApiserver;
   readonly #options: StatefulEtcdOptions;
   readonly #kubelets: Kubelet[];
-  /** Where the pods of members go whose own node is off. */
+  /** The replacement node of each member whose node is switched off. */
   readonly #spareNodes = new Map<string, string>();
   readonly #ended = new AbortController();
 
@@ -70,12 +70,12 @@ export class StatefulEtcd {
     return stateful;
   }
 
-  /** Final DELETEs that were refused: there must never be any. */
+  /** The denials of the kubelets' final DELETE requests. There must never be any. */
   get refusals(): readonly string[] {
     return this.#kubelets.flatMap(({ refusals }) => refusals.map(({ message }) => message));
   }
 
-  /** The EtcdGuard and the StatefulSet, as they were at first, and waits until all members run. */
+  /** Applies the original EtcdGuard and StatefulSet, and waits until all members run. */
   async apply(): Promise<void> {
     if (this.#options.guard !== null) await this.#api.apply(this.#guard());
     const { members } = this.etcd;
@@ -94,7 +94,7 @@ export class StatefulEtcd {
     await this.etcd.waitHealthy();
   }
 
-  /** Ends a member and its kubelet without a word. Its next pod runs on a new node, with the same data. */
+  /** Stops a member and its kubelet without telling the API server. Its next pod gets a new node and the same data. */
   async switchNodeOff(member: string): Promise<void> {
     const { run = createMemberRunner } = this.#options;
     await this.#kubelets.find(({ nodeName }) => nodeName === getNode(member))?.stop();
@@ -133,7 +133,7 @@ export class StatefulEtcd {
         metadata: { name, namespace: 'default' },
         target: { apiVersion: 'v1', kind: 'Node', name: this.#spareNodes.get(name) ?? getNode(name) },
       })
-      // Bound by the event before, or gone.
+      // The pod was already bound after an earlier watch event, or has been deleted.
       .catch(() => undefined);
   }
 
@@ -148,7 +148,7 @@ export class StatefulEtcd {
   }
 }
 
-/** The manifest of the Service that the StatefulSet of this name names. */
+/** Returns the headless Service for the StatefulSet of this name. */
 export function headlessService(name: string): unknown {
   return {
     apiVersion: 'v1',
