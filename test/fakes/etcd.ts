@@ -4,7 +4,7 @@ import type { Answer, ListedMember, ProofAnswer, StatusAnswer } from '../../src/
 import { buildMoveLeaderError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/types.ts';
 import type { Cause } from '../../src/decision/cause.ts';
 
-/** One call of the port, as far as a test may want to look at it or hold it back. */
+/** The etcd calls that a test can inspect or delay. */
 export type FakeCall = 'ask' | 'prove' | 'moveLeader';
 
 /** What happens to a MoveLeader request. */
@@ -12,11 +12,11 @@ export type MoveBehaviour =
   | 'moves'
   /** The leader refuses, and goes on leading. */
   | 'fails'
-  /** Nothing comes back, and nothing has moved. */
+  /** The request gets no response, and the leader stays. */
   | 'hangs'
   /** Leadership moves, but the answer never arrives. */
   | 'losesItsAnswer'
-  /** Accepted, and nothing moves. */
+  /** The request succeeds, but the leader stays. */
   | 'ignores';
 
 /** One member; its fields may be changed between calls. */
@@ -29,7 +29,7 @@ export interface FakeMember {
   /** How it responds while it runs. A member that does not run refuses connections. */
   reach: 'answers' | 'hangs' | 'forbids' | 'servesNoRead';
   lagEntries: number;
-  /** Its Status is that of a cluster of its own. */
+  /** The member reports the Status of a separate cluster. */
   isAlone?: true;
   /** The leader that it reports, if that differs from the real one. */
   names: MemberId | null | undefined;
@@ -43,9 +43,9 @@ const NOT_FOR_LEARNER: Cause = { kind: 'Other', text: 'rpc not supported for lea
 const FORBIDDEN: Cause = { kind: 'UserMissing', method: 'Status', user: null };
 
 /**
- * An etcd cluster in memory behind the guard's port. It elects by itself: without a quorum of
- * running voters nobody leads; if the leader stops, the first running voter takes over.
- * test/integration/fake-etcd.test.ts holds it to the answers of the real client.
+ * An in-memory implementation of EtcdCluster. It has no leader without a quorum of running voters. If the leader stops,
+ * the first running voter takes over. test/integration/fake-etcd.test.ts compares its answers with those of the real
+ * client.
  */
 export class FakeEtcd implements EtcdCluster {
   readonly members: readonly FakeMember[];
@@ -53,7 +53,7 @@ export class FakeEtcd implements EtcdCluster {
   /** Pods that leadership was moved to, in order. */
   readonly moves: string[] = [];
   closed = 0;
-  /** Its member list has peer URLs, which commands can repeat. */
+  /** If true, the member list includes peer URLs, which printed commands can use. */
   listsPeerUrls = false;
   /** Authentication is on, in a version that answers Status without a user. */
   hasAuthentication = false;

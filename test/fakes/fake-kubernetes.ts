@@ -13,11 +13,11 @@ import {
 import { ListCollector } from '../../src/kubernetes/api/list-collector.ts';
 import { parseStored } from '../../src/kubernetes/api/objects.ts';
 
-/** One call of the port, as far as a test may want to look at it or interfere with it. */
+/** A call to the Kubernetes API, which a test can inspect, delay or fail. */
 export interface FakeApiCall {
   readonly verb: 'get' | 'list' | 'create' | 'replace' | 'patch' | 'delete';
   readonly plural: string;
-  /** Of a list: its label selector. */
+  /** The object's name, or the label selector of a list. */
   readonly name: string;
   readonly subresource?: 'status';
   readonly cached?: true;
@@ -60,8 +60,8 @@ const KINDS: Readonly<Record<string, { readonly prefix: string; readonly plural:
 };
 
 /**
- * An API server's storage behind the port: one resourceVersion for all, conflicts for stale writes,
- * label selectors, a status subresource. Objects that go in and out are copies.
+ * An in-memory implementation of KubernetesApi. It has one resourceVersion counter, conflicts for stale writes, label
+ * selectors and a status subresource. It copies all objects that it takes or returns.
  */
 export class FakeKubernetes implements KubernetesApi {
   readonly calls: FakeApiCall[] = [];
@@ -72,14 +72,14 @@ export class FakeKubernetes implements KubernetesApi {
   readonly #objects = new Map<string, KubernetesObject>();
   readonly #watches = new Set<(object: KubernetesObject, gone: boolean) => void>();
   #version = 100;
-  /** What cached lists show; null: the cache keeps up. */
+  /** The objects that cached lists return, or null while the cache is up to date. */
   #cache: ReadonlyMap<string, KubernetesObject> | null = null;
 
   constructor(...seeds: readonly Seed[]) {
     for (const seed of seeds) this.put(seed);
   }
 
-  /** Creates the object, or changes it whatever its resourceVersion; without a uid it keeps its own. */
+  /** Creates or overwrites an object, ignoring its resourceVersion. If the seed has no uid, the old uid stays. */
   put(seed: Seed): KubernetesObject {
     const { prefix, plural } = KINDS[seed.kind ?? ''] ?? { prefix: '', plural: '' };
     const { namespace = null, name } = seed.metadata;
@@ -323,7 +323,7 @@ function clone(value: unknown): unknown {
 
 function getKey({ prefix, plural, namespace }: Omit<Resource, 'parse'>, name: string): string {
   const place = `${prefix}/${plural}/`;
-  // All namespaces: every key begins like this.
+  // For all namespaces, return the prefix that their keys share.
   return namespace === null && name === '' ? place : `${place}${namespace ?? ''}/${name}`;
 }
 
@@ -350,7 +350,7 @@ function patchStatus(before: KubernetesObject, patch: unknown): KubernetesObject
   return { ...before, metadata, status: withConditions(before, given) };
 }
 
-/** A strategic merge: conditions are told apart by their types, whatever else is patched is replaced. */
+/** Imitates a strategic merge: merges conditions by type, and replaces the other patched fields. */
 function withConditions(before: KubernetesObject, patch: KubernetesObject): unknown {
   const old = statusSchema.parse(before['status'] ?? {});
   const given = statusSchema.parse(patch['status'] ?? {});
@@ -381,7 +381,7 @@ const EXISTS = /^(?<not>!?)(?<key>[^\s=!(),]+)$/;
 const EQUALS = /^(?<key>[^\s=!(),]+)\s*(?<not>!?)==?\s*(?<value>[^\s=!(),]*)$/;
 const IN = /^(?<key>[^\s=!(),]+)\s+(?<not>not)?in\s*\((?<values>[^()]*)\)$/;
 
-/** Reads the text form as the API server does, and refuses what it refuses. */
+/** Parses a label selector, and rejects invalid ones as the API server does. */
 function parseSelector(text: string): LabelTest {
   const parts = text === '' ? [] : text.split(/,(?![^(]*\))/);
   const tests = parts.map((part) => parseRequirement(part.trim()));

@@ -12,12 +12,11 @@ import type { TargetPod } from '../../src/webhook/admission/request.ts';
 import { getAddress } from './etcd.ts';
 import { FakeLedger } from './ledger.ts';
 
-/** The options of an EtcdGuard in a test. */
 export interface GuardOptions {
   readonly namespace?: string;
   readonly name?: string;
   readonly pods?: readonly string[];
-  /** By pod, where the members are not those of a FakeEtcd. */
+  /** Addresses by pod name, for members that don't belong to a FakeEtcd. */
   readonly addresses?: Readonly<Record<string, string>>;
   /** Selects pods besides those that are named. */
   readonly selector?: LabelSelector;

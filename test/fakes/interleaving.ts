@@ -8,13 +8,12 @@ export interface Moves {
   readonly whenMoved: MoveBehaviour;
 }
 
-/** Generates any such action. */
 export const moves: fc.Arbitrary<Moves> = fc.record({
   kind: fc.constant('moves'),
   whenMoved: fc.constantFrom<MoveBehaviour[]>('moves', 'fails', 'ignores', 'losesItsAnswer'),
 });
 
-/** Actions at the same time, whose steps come in the order that a scheduler chooses; needs fake timers. */
+/** Runs actions concurrently, and lets a scheduler choose the order of their steps. Needs fake timers. */
 export class Interleaving {
   readonly #scheduler: fc.Scheduler;
   readonly #log: string[] = [];

@@ -5,7 +5,7 @@ export interface PodOptions {
   readonly annotations?: Readonly<Record<string, string>>;
   readonly ip?: string | null;
   readonly terminating?: boolean;
-  /** The StatefulSet, or what else made it. */
+  /** The name of the pod's StatefulSet or other owner. */
   readonly owner?: string;
   readonly ownerKind?: string;
   readonly spec?: Readonly<Record<string, unknown>>;
@@ -105,7 +105,7 @@ export function nodeObject(
   };
 }
 
-/** A StatefulSet `default/NAME`, of which only the number of its pods is looked at. */
+/** Returns a StatefulSet `default/NAME` for tests in which only the number of replicas matters. */
 export function statefulSetObject(name: string, replicas: number) {
   return {
     apiVersion: 'apps/v1',
@@ -115,7 +115,7 @@ export function statefulSetObject(name: string, replicas: number) {
   };
 }
 
-/** A claim `default/NAME` that has its volume, unless told otherwise. */
+/** Returns a PVC `default/NAME`, which is bound by default. */
 export function claimObject(
   name: string,
   {
@@ -232,7 +232,7 @@ export function webhookObject(
   };
 }
 
-/** A status of the guard's spec as it is, with these pods. */
+/** Returns an up-to-date EtcdGuard status in which these pods are healthy. */
 export function statusWith(pods: readonly string[]): Readonly<Record<string, unknown>> {
   const members = pods.map((pod) => ({ pod, health: 'Healthy' }));
   return { observedGeneration: 1, members, quorumSeenTime: '2026-03-04T05:06:07Z' };

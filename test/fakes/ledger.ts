@@ -9,9 +9,9 @@ interface Entry extends NewReservation {
   isConfirmed: boolean;
 }
 
-/** Reservations by compare-and-swap, which end by time alone: `performance.now()`, real or faked. */
+/** Stores reservations with compare-and-swap. They end only by expiry, measured with `performance.now()`. */
 export class FakeLedger {
-  /** Replaced by each write. Of a pod's entries the last one counts. */
+  /** Each write replaces this array. If a pod has several entries, the last one applies. */
   #entries: readonly Entry[] = [];
 
   get size(): number {

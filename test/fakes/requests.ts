@@ -1,7 +1,6 @@
 import type { GuardedRequest } from '../../src/webhook/admission/request.ts';
 import { parsePodSnapshot } from '../../src/pods/pod.ts';
 
-/** The options of a request in a test. */
 export type RequestOptions = Partial<Omit<GuardedRequest, 'operation' | 'pod'>> & {
   /** Merged into the metadata of a pod that is to be deleted. */
   readonly metadata?: Readonly<Record<string, unknown>>;
