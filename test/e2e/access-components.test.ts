@@ -12,7 +12,7 @@ function renderComponents(base: string, components: readonly string[]): Promise<
   return renderTogether(kubectl, [base], paths);
 }
 
-/** Every mount has its volume, and every volume is mounted. */
+/** Returns the Deployment's volume names, and checks that they match its mounts. */
 function listVolumes(objects: readonly Manifest[]): readonly string[] {
   const { pod, container } = workload(findOnly(objects, 'Deployment'));
   const volumes = pod.volumes.map(({ name }) => name).toSorted();

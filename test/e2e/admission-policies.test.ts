@@ -99,7 +99,7 @@ describe('while etcd-guard is not running', () => {
     throw new Error(refusal);
   }
 
-  /** The API server follows its policies with a delay. */
+  /** The API server applies policy changes with a delay. */
   async function waitForExitCode(exitCode: number): Promise<void> {
     await until(`the leader gets exit code ${exitCode}`, async () => {
       return (await remove('etcd-0', '--dry-run=server')).exitCode === exitCode;
@@ -120,7 +120,7 @@ describe('while etcd-guard is not running', () => {
     expect(stderr).toContain(`${KEPT}etcd-0 is labelled etcd-guard.io/role: leader.`);
     expect(await remove('etcd-1')).toMatchObject({ exitCode: 0 });
 
-    // As the refusal says.
+    // Run the command that the denial prints.
     const command = /kubectl annotate .*/.exec(stderr)?.[0] ?? '';
     const kubectl = dirname(requireBinary('kubectl', api.binaries));
     const env = {
@@ -206,7 +206,7 @@ describe('while etcd-guard is not running', () => {
       await place({ name: 'etcd-0', namespace, labels: { 'etcd-guard.io/role': 'leader' } });
       expect(await isRefused('alice', pod)).toBe(isThere);
       await api.admin.delete(`/api/v1/namespaces/${namespace}`);
-      // The API server hears of it with a delay.
+      // The API server applies the change with a delay.
       await until('its pod can go', async () => !(await isRefused('alice', pod)));
     });
   });
@@ -231,7 +231,7 @@ describe('while etcd-guard is not running', () => {
     const isCleared = await canClear('etcd-1');
     expect(isCleared).toBe(await hasMatchConditions(api));
     if (isCleared) {
-      // Neither pod's node is there: the real one marks the other pod as Failed, and deletes it.
+      // The pods' nodes don't exist, so the real pod garbage collector marks the other pod as Failed and deletes it.
       const manager = await api.startControllerManager(['pod-garbage-collector-controller']);
       await waitUntilGone(api, `${PODS}/etcd-0`, 120_000);
       await manager.kill();
@@ -280,7 +280,7 @@ describe('while etcd-guard is not running', () => {
       },
     });
     await api.apply(findOnly(objects, 'ValidatingWebhookConfiguration'));
-    // As shipped it lets pass what no guard answers, and nobody could tell whether one was asked.
+    // With the shipped failurePolicy, Ignore, the test could not see whether the webhook was called.
     const fail = [{ op: 'replace', path: '/webhooks/1/failurePolicy', value: 'Fail' }];
     const configuration = ['validatingwebhookconfiguration', 'etcd-guard'];
     await api.kubectl('patch', ...configuration, '--type=json', '-p', JSON.stringify(fail));

@@ -14,7 +14,7 @@ import { until } from '../harness/processes/until.ts';
 
 const RUNBOOKS = new URL('../../docs/runbooks/', import.meta.url);
 
-/** Every command of the runbooks that stands in a block; a backslash goes on in the next line. */
+/** All kubectl commands in the runbooks' code blocks, with continuation lines joined. */
 const COMMANDS = readdirSync(RUNBOOKS).flatMap((file) => {
   const text = readFileSync(new URL(file, RUNBOOKS), 'utf8').replaceAll(/ \\\n +/g, ' ');
   return [...text.matchAll(/^ {4,}(kubectl .*)$/gm)].map(([, line = '']) => [file, line] as const);
@@ -92,9 +92,9 @@ describe('printed advice', { timeout: 180_000 }, () => {
     const command = fillInNames(line);
     const log = cluster.replicas.map((replica) => replica.process.output).join('');
     const { exitCode, stderr } = await shell.run(command, log);
-    // A log in which grep finds nothing is good news.
+    // grep exits with 1 if the log has no matching line, which is not a failure.
     const nothing = / logs .*\| grep /.test(command) && exitCode === 1 && stderr === '';
-    // The members here run beside their pods, in which init therefore finds none.
+    // The members run outside their pods here, so init finds no etcd.
     const noEtcd = / init /.test(command) && exitCode === 4;
     expect({ exitCode: nothing || noEtcd ? 0 : exitCode, stderr }).toStrictEqual({
       exitCode: 0,

@@ -190,7 +190,7 @@ const AUDIT_POLICY = {
     { level: 'None' },
   ],
 };
-/** The name sets a row's request apart from those that prepare it. */
+/** This user name distinguishes a row's request from the setup requests in the audit log. */
 const AS_REQUESTER = ['--as=requester', '--as-group=system:masters'];
 const POLICY_ANNOTATION = 'validation.policy.admission.k8s.io/validation_failure';
 const POLL = { timeout: 60_000, interval: 200 };

@@ -100,7 +100,7 @@ function buildSecureStatefulSet(etcd: EtcdCluster) {
 
 const CLAIM_SPEC = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
 
-/** The garbage collector leaves objects alone whose owner is of a kind that it does not know. */
+/** The garbage collector ignores an object if it does not know the kind of its owner. */
 function buildCustomOwner(kind: string, name: string) {
   return { apiVersion: 'example.com/v1', kind, name, uid: `uid-of-${name}`, controller: true };
 }
@@ -478,7 +478,7 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     const manifest = buildStatefulSet(etcd);
     await cluster.run('stretched', { ...manifest, spec: { ...manifest.spec, replicas: 4 } }, etcd);
     await site.waitForGuard({ status: { health: '4/4' } });
-    // The members outlive their pods here. Without the second, the pods are too few to agree on a member list.
+    // The members outlive their pods here. After the second deletion, too few pods remain to agree on a member list.
     for (const pod of ['pods/etcd-3', 'pods/etcd-2']) {
       await admin.patch(`${site.core}/${pod}`, { metadata: { annotations: { 'etcd-guard.io/break-glass': 'moved' } } });
       await admin.delete(`${site.core}/${pod}`, { gracePeriodSeconds: 0 });

@@ -11,7 +11,7 @@ import { findLoginEtcd } from '../harness/programs/login-etcd.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { until } from '../harness/processes/until.ts';
 
-// What auto-protect makes of everyday Helm operations, with the real StatefulSet controller and real etcd.
+// Tests auto-protect during everyday Helm operations, with the real StatefulSet controller and real etcd.
 
 const POLL = { timeout: 90_000, interval: 200 };
 const withGeneration = z.object({ metadata: z.object({ generation: z.number() }) });

@@ -213,7 +213,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     await admin.patch('/api/v1/namespaces/config-file', labelPatch('disabled'));
     const spec = { selector: { matchLabels: { app: 'etcd' } } };
     const guard = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', spec };
-    // It takes over only once it has reached its etcd.
+    // The user's EtcdGuard takes over only after it has reached etcd.
     const members = { tls: { insecureSkipVerify: true } };
     await admin.create(getGuardsPath('auto-tls'), {
       ...guard,

@@ -61,9 +61,9 @@ const CANARIES: readonly Planted[] = [
 const userWith = ({ value: password }: Planted) => ({ username: 'root', password });
 
 interface Trap {
-  /** Of the EtcdGuard, and the beginning of its pods' names and those of its Secrets. */
+  /** The EtcdGuard's name, which is also the name prefix of its pods and Secrets. */
   readonly name: string;
-  /** By ordinal of its pods. */
+  /** The members' addresses, by pod ordinal. */
   readonly addresses: readonly string[];
   readonly auth?: Readonly<Record<string, string>>;
   readonly tls?: Readonly<Record<string, string>>;
@@ -118,7 +118,7 @@ describe('secrets in cluster mode, when things fail', () => {
     guard = await startGuard({
       program: inject('program'),
       guards: null,
-      // Its own certificate, whose key is in a Secret.
+      // etcd-guard creates its own certificate, and stores the key in a Secret.
       selfSigned: true,
       port,
       args: [`--kubeconfig=${kubeconfig}`, '--log-level=debug', `--metrics-token-file=${token}`, '--role-labels'],
@@ -209,7 +209,7 @@ describe('secrets in cluster mode, when things fail', () => {
     ];
   }
 
-  /** An EtcdGuard, a pod and Secrets for each, and the right to read those that may be read. */
+  /** Creates each trap's EtcdGuard, pods and Secrets, and grants access to the Secrets that are not `forbidden`. */
   async function setTraps(): Promise<void> {
     const readable: string[] = [];
     for (const { name, addresses, auth, tls, forbidden = false } of traps) {
@@ -291,7 +291,7 @@ describe('secrets in cluster mode, when things fail', () => {
     return `${stdout}\n${stderr}`;
   }
 
-  /** With the token, with another, and with none; of what never ends, the beginning. */
+  /** Requests the path with the right token, a wrong one and none. Reads only the start of an endless response. */
   async function onMetricsPort(path: string): Promise<string> {
     const answers = [METRICS.value, GUESSED.value, null].map(async (token) => {
       const controller = new AbortController();
@@ -308,7 +308,7 @@ describe('secrets in cluster mode, when things fail', () => {
     return (await Promise.all(answers)).join('\n');
   }
 
-  /** What the API server has of all that the guard writes; Secrets are not among it. */
+  /** Collects the objects that etcd-guard writes to the API server, except Secrets. */
   async function collectWritten(): Promise<void> {
     for (const path of [
       '/api/v1/events',
@@ -409,7 +409,7 @@ describe('secrets in cluster mode, when things fail', () => {
     } finally {
       await other.stop();
     }
-    // Or else its beginning would not be looked at.
+    // Longer output would lose its beginning, which then would not be searched for leaks.
     expect(other.process.output.length).toBeLessThan(OUTPUT_LIMIT);
     said.set('log of the other', other.process.output);
     expect(said.get('log of the other')).toMatch(/[Uu]nauthorized/);
@@ -420,7 +420,7 @@ describe('secrets in cluster mode, when things fail', () => {
   test('the log contains no secret', async () => {
     await guard.process.stop();
     const { output } = guard.process;
-    // Or else its beginning would not have been looked at.
+    // Longer output would lose its beginning, which then would not be searched for leaks.
     expect(output.length).toBeLessThan(OUTPUT_LIMIT);
     expect(guard.log.filter(({ msg }) => msg === 'decided').length).toBeGreaterThan(traps.length);
     said.set('log', output);

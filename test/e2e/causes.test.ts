@@ -20,7 +20,7 @@ const PODS = '/api/v1/namespaces/default/pods';
 const STATEFUL_SETS = '/apis/apps/v1/namespaces/default/statefulsets';
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
 const PATIENT = { timeout: 30_000, interval: 200 };
-/** An etcd that is alone can't lose an election, and would only wait for its first. */
+/** A single member can't lose an election, so a short timeout only speeds up its start. */
 const ALONE = { members: 1, electionTimeoutMs: 250, heartbeatMs: 50 };
 const BREAK_GLASS = { metadata: { annotations: { 'etcd-guard.io/break-glass': 'as advised' } } };
 
@@ -152,7 +152,7 @@ test('advises restarting an only voter that runs with --force-new-cluster before
   expect(await cluster.waitForDecision('forced-0', since)).toMatchObject({ decision: 'deny' });
   expect(await tryDelete('forced-0')).toMatch(/Next: add no members yet: .*--force-new-cluster.*restart the pod first/);
 
-  // The annotation also makes the controller retry, and its new pod has neither that nor the variable.
+  // The annotation also makes the controller retry. The new pod has neither the annotation nor the variable.
   await api.admin.patch(`${PODS}/forced-0`, BREAK_GLASS);
   await expect.poll(() => tryDelete('forced-0'), PATIENT).toContain('Next: add members until there are three');
 });

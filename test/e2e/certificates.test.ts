@@ -28,7 +28,7 @@ const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
 const SECRET = '/api/v1/namespaces/etcd-guard/secrets/etcd-guard-tls';
 const CONFIGURATIONS = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';
 const CONFIGURATION = `${CONFIGURATIONS}/etcd-guard`;
-/** Between the requests of a Load, which would else take all processors. */
+/** The pause between the requests of a Load. Without it, they would use all processors. */
 const PAUSE_MS = 50;
 const PATIENT = { timeoutMs: 60_000 };
 
@@ -108,7 +108,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
 
   /** A request that goes through the webhook and changes nothing. */
   async function review(): Promise<void> {
-    // Beside a body the API server ignores the query.
+    // The API server ignores query options if the request has a body.
     await api.admin.requestText('DELETE', '/api/v1/namespaces/default/pods/web', { dryRun: ['All'] });
   }
 
@@ -120,7 +120,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     return counts.flatMap((one) => Object.values(one)).reduce((sum, count) => sum + count, 0);
   }
 
-  /** The API server follows its configurations with a delay: a request may also pass unseen. */
+  /** The API server applies webhook configurations with a delay, so a request may succeed without a review. */
   async function waitUntilTrusted(): Promise<void> {
     await until(
       'the API server reaches the guard',
@@ -133,7 +133,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     );
   }
 
-  /** Both replicas serve what the Secret holds, and nothing is under way any more. */
+  /** Waits until both replicas serve the Secret's certificate, and no rotation is in progress. */
   async function waitUntilSettled(condition: (leaf: X509Certificate) => boolean): Promise<void> {
     await until(
       'both replicas serve the certificate of the Secret',
@@ -161,7 +161,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     return join(directory.path, name);
   }
 
-  /** Of the configuration that is not the guard's. */
+  /** Returns the caBundles of the configuration `by-hand`, which etcd-guard does not own. */
   async function readBundles(): Promise<readonly string[]> {
     const { webhooks } = configurationSchema.parse(
       JSON.parse(await api.admin.requestText('GET', `${CONFIGURATIONS}/by-hand`)),
@@ -195,7 +195,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     return replicas.flatMap(({ log }) => log).filter(({ msg }) => msg === 'wrote the caBundle').length;
   }
 
-  // As a job does that deploys again and again: more often than a rival's caBundle is written over at once.
+  // Imitates a repeated deploy job. If these writes came from a competing writer, etcd-guard would back off.
   testOnce('is trusted again, however often the webhook configuration is replaced', async () => {
     const configuration = JSON.stringify(webhookConfiguration(balancer.port, ''));
     const before = countWrites();
@@ -219,7 +219,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
       ),
     );
     await api.admin.create(CONFIGURATIONS, webhookConfiguration(balancer.port, ''));
-    // For a moment the API server goes on with the configuration that is gone.
+    // The API server keeps using the deleted configuration for a moment.
     const isWritten = async (): Promise<boolean> => (await readCaBundle()).includes('BEGIN');
     await until('the caBundle is written', isWritten, PATIENT);
     await waitUntilTrusted();
@@ -250,7 +250,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     const before = await countAnswered();
     const running = load.run();
     const first = await readStored();
-    // No key for the authority: a new one, and the old one stays trusted.
+    // Without the CA's key, etcd-guard creates a new CA. The old CA stays trusted.
     await store({ 'ca.key': null });
     await waitUntilSettled((leaf) => leaf.fingerprint256 !== fingerprint(first['tls.crt']));
     await load.stop(running);
@@ -259,7 +259,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     expect(authorities.startsWith(first['ca.crt'] ?? '')).toBe(false);
     expect(load.failures).toStrictEqual([]);
     expect(Math.min(load.reviews, load.connections)).toBeGreaterThan(20);
-    // Each of them came to a replica.
+    // Every request reached a replica.
     expect(await countAnswered()).toBeGreaterThanOrEqual(before + load.reviews + load.connections);
   });
 
@@ -385,7 +385,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
         const [one] = await api.admin.list(requests);
         return one?.status?.['conditions'] === undefined ? undefined : one.metadata.name;
       });
-      // What the signer does; it need not look at the request here, whose key the leaf must have.
+      // Act as the signer: issue a certificate for the key in the request.
       await writeFile(join(directory.path, 'signer.key'), await authority.exportKey());
       const { request } = z.object({ request: z.string() }).parse((await api.admin.get(`${requests}/${name}`)).spec);
       await writeFile(join(directory.path, 'asked.csr'), Buffer.from(request, 'base64'));
@@ -425,7 +425,7 @@ function handWebhook(name: string, clientConfig: unknown): unknown {
   return { name, clientConfig, rules: [], admissionReviewVersions: ['v1'], sideEffects: 'None' };
 }
 
-/** Reviews all the while: by the API server, and by clients that trust what was in force lately. */
+/** Sends reviews continuously, through the API server and from clients that trust a recent caBundle. */
 class Load {
   readonly failures: string[] = [];
   reviews = 0;
@@ -458,7 +458,7 @@ class Load {
     }
   }
 
-  /** A connection each time, trusting what was in force up to three seconds before. */
+  /** Opens a new connection for each review, trusting a caBundle that is up to three seconds old. */
   async #sendDirectly(port: number): Promise<void> {
     let readAtMs = Number.NEGATIVE_INFINITY;
     let ca = '';

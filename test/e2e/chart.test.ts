@@ -19,7 +19,7 @@ import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 const [kubectl, helm] = await Promise.all([findCurrentKubectl(), findHelmBinary()]);
 const switches = (await listComponents(ROOT)).filter(hasSwitch);
 
-/** What the chart has where nothing is said. */
+/** The components that the chart enables by default. */
 const DEFAULTS = ['match-conditions', 'deletion-protection', 'spread-by-revision', 'etcd-only'];
 
 type Values = Readonly<Record<string, unknown>>;
@@ -30,7 +30,7 @@ interface Release {
   readonly namespace?: string;
 }
 
-/** What `helm template` makes of the chart; throws with its message if it refuses. */
+/** Returns the output of `helm template`. Throws with Helm's message if it fails. */
 async function renderText({ values = {}, kubernetes = '1.36.0', namespace = 'default' }: Release = {}) {
   const flags = [`--kube-version=${kubernetes}`, `--namespace=${namespace}`, '--values=-'];
   const { stdout } = await execa(helm, ['template', 'etcd-guard', join(ROOT, CHART), ...flags], {
@@ -47,17 +47,17 @@ async function renderManifests(release?: Release): Promise<readonly Manifest[]> 
   return Object.values(await renderChart(release));
 }
 
-/** By names with dots. */
+/** Builds nested values from dotted names, like `helm --set`. */
 function set(...entries: readonly (readonly [string, unknown])[]): Values {
   const values: Record<string, unknown> = {};
   for (const [name, value] of entries) put(values, name, value);
   return values;
 }
 
-/** What Helm adds to every object, and to definitions that are to outlive it. */
+/** The labels that Helm adds to every object, and the annotation that keeps CRDs after an uninstall. */
 const HELM = new Set(['helm.sh/chart', 'app.kubernetes.io/managed-by', 'helm.sh/resource-policy']);
 
-/** The objects without what Helm adds; the order of fields, objects and volumes says nothing. */
+/** Removes what Helm adds, and makes the order of fields, objects and volumes irrelevant. */
 function normalize(objects: Objects): unknown {
   const own = Object.fromEntries(
     Object.entries(objects).map(([key, { metadata, ...rest }]) => {
@@ -81,7 +81,7 @@ function without(map: unknown): Values {
 
 const FAIL_FOR_ETCD = set(['autoProtect.failurePolicy', 'FailForEtcd']);
 
-/** The failurePolicy of each webhook by its name less the domain, in their order. */
+/** Returns each webhook's failurePolicy in order, keyed by its name without the domain. */
 function listPolicies(objects: Objects): ReadonlyMap<string, string> {
   const webhooks = z
     .array(z.object({ name: z.string(), failurePolicy: z.string() }))
@@ -107,7 +107,7 @@ describe('the chart', () => {
     }
   });
 
-  // It renders every two components together. The tests below compare each one alone.
+  // This test renders every pair of components. The tests below compare single components.
   testNightly(
     'matches the output of `npm run chart`',
     async () => {
@@ -339,7 +339,7 @@ describe("the chart's values", () => {
     const objects = await renderManifests({ values: { webhook } });
     expect(findOnly(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
       { name: 'pods.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 7 },
-      // Changes of StatefulSets never wait longer, whatever is set.
+      // The StatefulSet webhook's timeout is at most 5 s, whatever the values say.
       { name: 'statefulsets.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 5 },
       { name: 'claims.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 7 },
       { name: 'advice.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 2 },
@@ -368,7 +368,7 @@ describe("the chart's values", () => {
       { namespaceSelector: protectedOnes },
       { namespaceSelector: protectedOnes },
       { name: 'advice.etcd-guard.io' },
-      // Guards write this label, whatever people go by.
+      // Auto-protect writes this label, even if the user selects namespaces by another one.
       ...Array.from({ length: 3 }, () => ({
         namespaceSelector: { matchExpressions: [automatic, own] },
       })),
@@ -439,7 +439,7 @@ describe("the chart's values", () => {
   });
 });
 
-/** As Argo CD renders it for a cluster that has EtcdGuards: by its API alone. */
+/** Renders the chart as Argo CD does: Helm knows that the EtcdGuard API exists, but can't look up objects. */
 async function renderUnseen(...more: readonly string[]): Promise<string> {
   const flags = ['--kube-version=1.34.0', '--api-versions=etcd-guard.io/v1alpha1/EtcdGuard'];
   const args = ['template', 'etcd-guard', join(ROOT, CHART), ...flags, ...more];

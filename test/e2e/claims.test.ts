@@ -28,8 +28,8 @@ const CONFIGURATION = '/apis/admissionregistration.k8s.io/v1/validatingwebhookco
 const configurationSchema = z.object({ webhooks: z.array(z.looseObject({ name: z.string() })) });
 
 /**
- * A leader remembers what a member had: one that is empty under its old id ends at once, so it leaves the list and
- * joins anew, as the scripts of charts have it.
+ * Removes a member and adds it again, as charts' start scripts do. An empty member with its old id would exit at once,
+ * because the leader remembers how long its log was.
  */
 async function rejoin(etcd: EtcdCluster, name: string): Promise<void> {
   const etcdctl = async (...args: readonly string[]): Promise<string> => {
@@ -38,7 +38,7 @@ async function rejoin(etcd: EtcdCluster, name: string): Promise<void> {
     return stdout;
   };
   const listed = (await readMemberList(etcdctl)).find((one) => one.name === name);
-  // Whoever took it off the list adds it again.
+  // The code that removed the member also adds it again.
   if (listed === undefined) return;
   await removeMember(etcdctl, listed.id);
   await until(`${name} is added`, () => addMember(etcdctl, listed), { timeoutMs: 60_000 });
@@ -92,7 +92,7 @@ describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
     void api.admin.watch(CLAIMS, handlers, ended.signal).catch(() => undefined);
   }
 
-  /** Deletes it and returns the answer. */
+  /** Deletes the PVC as a dry run. Returns the denial, or an empty string. */
   function remove(claim: string): Promise<string> {
     return api.admin.delete(`${CLAIMS}/${claim}`, DRY_RUN).then(() => '', String);
   }
@@ -105,7 +105,7 @@ describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
     const [, commands = ''] = /Next: to replace the member and its volume.*:\n(.+)/.exec(refusal) ?? [];
     expect(commands).toContain(`member remove ${id} && `);
     const shell = await RunbookShell.open(api, db.etcd, inject('program'));
-    // For its first five seconds etcd takes a cluster for too unhealthy to lose a member.
+    // etcd rejects the removal of a member during the cluster's first five seconds.
     const replace = async (): Promise<boolean> => (await shell.run(commands, '')).exitCode === 0;
     await until('the member is replaced', replace, { timeoutMs: 60_000 });
     await shell.close();
@@ -149,7 +149,7 @@ describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
     const keepReplacing = async (): Promise<void> => {
       while (!over.signal.aborted) {
         await replaceThose(await api.admin.list(CLAIMS));
-        // Its controller waits longer after each claim that it finds Terminating, up to a quarter of an hour.
+        // Wake the StatefulSet controller. Each Terminating PVC increases its backoff, up to a quarter of an hour.
         const annotations = { at: `${Date.now()}` };
         await api.admin.patch(`${STATEFUL_SETS}/db`, { metadata: { annotations } });
         await delay(1_000);
@@ -227,7 +227,7 @@ describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
       await down.etcd.killMember('down-1');
       await down.etcd.killMember('down-2');
       await until('dead members may be replaced', async () => (await canDelete('down-1')) && canDelete('down-2'));
-      // While no guard runs, only the deletions of pods wait for it.
+      // Imitate an outage of etcd-guard, in which requests for PVCs and StatefulSets are not reviewed.
       const { webhooks } = configurationSchema.parse(await api.admin.get(CONFIGURATION));
       await api.admin.patch(CONFIGURATION, {
         webhooks: webhooks.filter(({ name }) => !/^(claims|statefulsets)\./.test(name)),
@@ -263,7 +263,7 @@ describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
     return (await api.kubectl(...args)).exitCode === 0;
   }
 
-  /** As the alert says: those that were down when their claim went lose it with their pod, one after the other. */
+  /** Follows the alert's advice: deletes the pods whose PVC is Terminating, one at a time. */
   async function replaceThose(claims: readonly KubeObject[]): Promise<void> {
     for (const { metadata } of claims) {
       if (metadata.deletionTimestamp === undefined) continue;

@@ -94,7 +94,7 @@ describe('an API server that presents a client certificate', () => {
     return path;
   }
 
-  /** What deleting a pod of this name is answered with; it is made first. */
+  /** Creates a pod with this name, tries to delete it, and returns the answer. */
   async function getRefusal(name: string): Promise<string> {
     await kubernetes.admin.request('POST', PODS, buildPod(name)).catch(() => undefined);
     try {

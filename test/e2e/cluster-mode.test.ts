@@ -64,7 +64,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   let api: KubeApiserver;
   let replicas: GuardedCluster['replicas'];
   let etcd: GuardedEtcd;
-  /** Every entry that was ever written, by the pod's uid: one that has ended may go at any time. */
+  /** Every reservation that was ever written, by pod uid. The status may drop a finished one at any time. */
   const written = new Map<string, Entry>();
   const watching = new AbortController();
 
@@ -130,7 +130,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
     return deleteReview(name, { uid, metadata: { labels }, ...options });
   }
 
-  /** All that the guard has written about this object, as it is now. */
+  /** Returns etcd-guard's Events about the object with this uid. */
   async function listEvents(uid: string): Promise<readonly Event[]> {
     const text = await api.admin.requestText('GET', EVENTS);
     const { items } = z.object({ items: z.array(z.unknown()) }).parse(JSON.parse(text));
@@ -140,7 +140,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       .filter(({ involvedObject }) => involvedObject.uid === uid);
   }
 
-  /** Reads those of them that are not there now. */
+  /** Returns a function that lists the object's Events that were created after this call. */
   async function watchNewEvents(uid: string): Promise<() => Promise<readonly Event[]>> {
     const old = new Set((await listEvents(uid)).map(({ metadata }) => metadata.name));
     return async () => (await listEvents(uid)).filter(({ metadata }) => !old.has(metadata.name));
@@ -248,7 +248,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
         await other.waitForLog('could not write Events; no answer depends on them');
         for (let turn = 0; turn < 3; turn += 1) {
           const { status } = await other.review(refused);
-          // Its words tell whose answer came in time.
+          // The message varies, depending on which members answered in time.
           expect(status).toStrictEqual({ ...expected.status, message: status?.message });
         }
         expect(await other.review(allowed)).toMatchObject({ allowed: true });
@@ -300,7 +300,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
 
       await etcd.bringBack(first);
       expect(await etcd.remove(second.name, '--timeout=30s')).toMatchObject({ exitCode: 0 });
-      // The entry of a pod that is gone goes with it.
+      // The reservation is removed once its pod is gone.
       await until('no entry', async () => (await readEntries()).length === 0);
       expect(etcd.refusals).toStrictEqual([]);
     });
@@ -327,7 +327,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       const path = etcd.podPath(leader.name);
       const since = new Date();
       const stale = { preconditions: { uid: 'of-another-pod' } };
-      // Of a DELETE the API server minds it before it asks the guard, of an eviction after.
+      // The API server checks the precondition before the review for a DELETE, and after it for an eviction.
       await expect(api.admin.delete(path, stale)).rejects.toMatchObject({ code: 409 });
       await expect(etcd.evict(leader.name, stale)).rejects.toMatchObject({ code: 409 });
       expect(await cluster.waitForDecision(leader.name, since)).toMatchObject({
@@ -388,7 +388,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
         await Promise.all(kept.map((member) => expectToStay(member)));
         await etcd.makeWhole();
       }
-      // The API server asked both.
+      // The API server sent reviews to both replicas.
       for (const { log } of replicas) expect(log.length).toBeGreaterThan(ROUNDS);
     });
 
@@ -423,7 +423,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
     );
   });
 
-  /** To one replica or the other. */
+  /** Sends the review to the two replicas in turn. */
   function ask(turn: number, review: unknown): Promise<ReviewResponse> {
     return replicas[turn % 2 === 0 ? 0 : 1].review(review);
   }
@@ -433,7 +433,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       await api.admin.delete(etcd.podPath(name));
       return true;
     } catch (error) {
-      // 404: another one of the storm was faster. 409: the pod changed under its deletion.
+      // 404: a concurrent request deleted the pod first. 409: the pod changed during the deletion.
       if (error instanceof KubeError && [403, 404, 409].includes(error.code)) return false;
       throw error;
     }
@@ -562,7 +562,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       await db?.stop();
     });
 
-    /** Remembers who was left when a member had stopped, and that they still took a write. */
+    /** After each member stops, records which members still run, and that they accept a write. */
     function runDb(members: EtcdCluster): KubeletOptions['run'] {
       const run = createMemberRunner(members);
       return async (pod) => {

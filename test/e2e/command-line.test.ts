@@ -69,7 +69,7 @@ describe('the command line against a cluster', () => {
   let guard: GuardProcess;
   let home: TemporaryDirectory;
   let doors: readonly Gate[];
-  /** Admin's, with its context in the namespace of the pods, and one in another. */
+  /** The administrator's kubeconfig. Its current context is in the pods' namespace, and another context is not. */
   let kubeconfig: string;
 
   beforeAll(async () => {
@@ -137,7 +137,7 @@ describe('the command line against a cluster', () => {
     return runCommand(args, { HOME: home.path, ...environment });
   }
 
-  /** With the rights of these rules in the namespace of the pods, and no others. */
+  /** Returns the kubeconfig of a new user who has only these RBAC rules, in the pods' namespace. */
   async function createUserWith(user: string, ...rules: readonly unknown[]): Promise<string> {
     await api.apply(
       {
@@ -170,7 +170,7 @@ describe('the command line against a cluster', () => {
     return { leader, follower };
   }
 
-  /** What a dry run must leave as it is: the pods, whom the guard selects, and its reservations. */
+  /** Reads what a dry run must not change: the pods, the EtcdGuard's spec, and its reservations. */
   async function readEverything(): Promise<unknown> {
     const { spec, status } = await api.admin.get(`${GUARDS}/etcd`);
     const pods = etcd.members.map(({ name }) => api.admin.get(`${PODS}/${name}`));
@@ -374,7 +374,7 @@ describe('the command line against a cluster', () => {
 
     test('reports a refusal by a PDB', async () => {
       const { follower } = await readRoles();
-      // No controller works out what it allows, so it allows nothing.
+      // No controller computes the PodDisruptionBudget's status, so it allows no eviction.
       const version = await readBudgetVersion(api);
       const budgets = `/apis/${version}/namespaces/${NAMESPACE}/poddisruptionbudgets`;
       await api.admin.create(budgets, {
@@ -423,7 +423,7 @@ describe('the command line against a cluster', () => {
       await api.admin.delete(`${PODS}/going`);
       const going = await runEtcdGuard(['check', 'going']);
       await api.admin.patch(`${PODS}/going`, { metadata: { finalizers: null } });
-      // There is no kubelet that would end it.
+      // No kubelet runs here to finish the pod's deletion.
       await api.admin.delete(`${PODS}/going`, { gracePeriodSeconds: 0 });
       expect(going).toMatchObject({ exitCode: 0, stderr: '' });
       expect(going.stdout).toContain('allow (AlreadyGoing): ');
@@ -437,7 +437,7 @@ describe('the command line against a cluster', () => {
         expect(result.exitCode).toBe(3);
         expect(result.stdout).toContain(`allow (Unverifiable): ${words}`);
       }
-      // What the answer rests on: nobody refuses it.
+      // Confirm the answer: the API server really allows the deletion.
       const args = ['delete', 'pod', 'etcd-0', '--namespace=bare', '--dry-run=server'];
       expect(await api.kubectl(...args)).toMatchObject({ exitCode: 0 });
       for (const via of ['webhook', 'direct', 'auto']) {
@@ -465,7 +465,7 @@ describe('the command line against a cluster', () => {
     });
   });
 
-  /** Those of a namespace whose members have one each. */
+  /** Returns the node names for a namespace in which each member has its own node. */
   function listNodes(of: string): readonly string[] {
     return etcd.members.map(({ name }) => `${of}-${name}`);
   }
@@ -543,7 +543,7 @@ describe('the command line against a cluster', () => {
     beforeAll(async () => {
       const file = join(home.path, 'pod.kubeconfig');
       await contexts(await api.writeKubeconfig({ user: GUARD_USER }), file, 'etcd-guard');
-      // What the image gives a command: a quarter of the container's 384 MiB.
+      // The heap limit in the image: a quarter of the container's 384 MiB.
       own = { KUBECONFIG: file, NODE_OPTIONS: '--max-old-space-size=96' };
     });
 
@@ -664,7 +664,7 @@ describe('the command line against a cluster', () => {
       const cause =
         'Secret shop/etcd-auth (spec.members.auth) can\'t be read: no permission "get" on it (deploy/webhook/components/secrets gives it to etcd-guard)';
       const check = await runEtcdGuard(['check', leader.name, '-o', 'json'], one);
-      // Nor may the guard read it here: so its own answer is the same.
+      // The webhook lacks the same read permission here, so it gives the same answer.
       expect(check.exitCode).toBe(3);
       expect(check.stderr).toBe(
         'etcd-guard: the direct check was inconclusive, and a server-side dry run gives the same result:\n',
@@ -832,7 +832,7 @@ describe('the command line against a cluster', () => {
       doors = await Promise.all(etcd.members.map(({ address }) => startGate(address)));
       const addresses = Object.fromEntries(etcd.members.map(({ name }, index) => [name, doors[index]?.address]));
       await api.admin.patch(`${GUARDS}/etcd`, { spec: { members: { addresses } } });
-      // The guard goes in before the doors are shut.
+      // Let etcd-guard connect before the gates reject new connections.
       const { leader } = await readRoles();
       await until('the guard has connected', async () => {
         const result = await runEtcdGuard(['check', leader.name, '--via=webhook']);
@@ -945,7 +945,7 @@ describe('the command line against a cluster', () => {
     for (const { name } of others) await etcd.member(name).process.stop();
     const lost = await until('nobody leads', async () => {
       const result = await runEtcdGuard(['status']);
-      // The look at the cluster comes before those at its pods, and may still see a leader named.
+      // `status` reads the cluster before it checks each pod, so that first read may still show a leader.
       return /names no leader.*QuorumLost/.test(result.stdout) ? result : undefined;
     });
     expect(lost).toMatchObject({ exitCode: 3, stderr: '' });
@@ -973,7 +973,7 @@ describe('the command line against a cluster', () => {
   });
 });
 
-/** The context of that namespace is the current one, of `shop` and `bare` there are others. */
+/** Copies a kubeconfig, with contexts for the namespaces `shop`, `bare` and `current`. The last is selected. */
 async function contexts(from: string, to: string, current = NAMESPACE): Promise<void> {
   const all = [...new Set(['bare', NAMESPACE, current])].map((name) => ({
     name,

@@ -34,7 +34,7 @@ class Writer {
       const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata };
       await this.#plane.cluster.api.admin.create(CONFIG_MAPS, object).then(
         () => this.acknowledged.push(metadata.name),
-        // Written or not: it was not acknowledged.
+        // The write was not acknowledged, so it doesn't matter whether it was applied.
         () => undefined,
       );
       await delay(WRITE_EVERY_MS, undefined, { signal }).catch(() => undefined);
@@ -55,7 +55,7 @@ describe(
     }, 180_000);
     afterAll(() => plane?.stop());
 
-    /** As a reboot daemon that knows nothing of etcd, nor of the others. */
+    /** Drains and reboots a node, like a reboot daemon that knows nothing about etcd or the other nodes. */
     async function maintain(node: string): Promise<void> {
       const { exitCode, stderr } = await plane.drain(node);
       expect({ node, exitCode, stderr }).toMatchObject({ exitCode: 0 });

@@ -38,7 +38,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       const { leader } = await guarded.readRoles();
       const controller = await api.createClient({ user: NAMESPACE_CONTROLLER });
       const pods = `/api/v1/namespaces/${namespace}/pods`;
-      // Who asks is not what counts.
+      // Even the namespace controller is denied while the namespace is not being deleted.
       await expect(controller.delete(`${pods}/${leader.name}`)).rejects.toMatchObject({
         code: 403,
         message: expect.stringContaining(`${REFUSED}${leader.name} leads`),
@@ -58,7 +58,10 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
     });
   });
 
-  /** Up to 1.28 it is a part of another one; since then it needs an index that the one of DaemonSets makes. */
+  /**
+   * Up to 1.28, taint eviction is part of the node lifecycle controller. Later it is a separate controller, which needs
+   * an index that the DaemonSet controller creates.
+   */
   async function listTaintControllers(): Promise<readonly string[]> {
     const program = requireBinary('kube-controller-manager', api.binaries);
     const { stdout } = await execa(program, ['--help']);
@@ -66,7 +69,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
     return stdout.includes(` ${name}`) ? [name, 'daemonset-controller'] : ['nodelifecycle'];
   }
 
-  /** While it starts, the controller deletes a pod twice at once: for the event of its node, and for its own. */
+  /** While it starts, the taint controller deletes a pod twice: once for the Node's event and once for the pod's. */
   async function waitForTaintController(): Promise<void> {
     const pods = '/api/v1/namespaces/default/pods';
     const metadata = { name: 'probe' };
@@ -101,7 +104,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       await taint(leader.name, 'retired=yes:NoExecute');
       await guarded.waitUntilGone(leader.name);
       expect((await guarded.etcd.waitForLeader()).id).not.toBe(leader.id);
-      // It was the first try: there are no more than five, within 50 ms.
+      // The first attempt must succeed, because the controller makes only five, within 50 ms.
       expect(cluster.listDecisions(leader.name, since)[0]).toMatchObject({
         user: TAINTS,
         decision: 'allow',
@@ -116,7 +119,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       await guarded.etcd.killMember(second.name);
       const since = new Date();
       await taint(first.name, 'retired=yes:NoExecute');
-      // Its tries follow one another within milliseconds; some servers ask twice for each.
+      // The controller retries within milliseconds. Some API servers send two reviews for each attempt.
       let before = 0;
       const hasGivenUp = (): boolean => {
         const { length } = cluster.listDecisions(first.name, since);
@@ -164,7 +167,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       await db.apply();
     });
 
-    /** Waits until the garbage collector took one member and was refused the others; gives who stays. */
+    /** Waits until the garbage collector has deleted one pod and was denied the others. Returns the remaining pods. */
     async function waitForOneEviction(since: Date): Promise<readonly string[]> {
       await until('one of three pods is gone', async () => (await db.listPods()).length === 2);
       const left = (await db.listPods()).map(({ metadata: { name } }) => name);
@@ -175,7 +178,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
         await until(`${name} is refused with ${reason}`, () => listRefusals(name, since).includes(reason));
         const reasons = listRefusals(name, since);
         const first = reasons.indexOf(reason);
-        // A proof needs the member that has just been let go, and finds it stopping.
+        // The first denials may be Unverifiable, because the quorum check meets the deleted member while it stops.
         const before = name === leader ? [] : reasons.slice(0, first).map(() => 'Unverifiable');
         const after = reasons.slice(first).map(() => reason);
         expect({ name, reasons }).toStrictEqual({ name, reasons: [...before, ...after] });
@@ -189,7 +192,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       const since = new Date();
       expect(await api.kubectl('delete', 'statefulset', 'db')).toMatchObject({ exitCode: 0 });
       const left = await waitForOneEviction(since);
-      // The garbage collector goes on trying, and two of three are left with nobody to replace the third.
+      // The garbage collector keeps trying to delete the two remaining pods, and no controller replaces the third.
       const remove = JSON.stringify([{ op: 'remove', path: '/metadata/ownerReferences' }]);
       const disowned = await api.kubectl('patch', 'pod', ...left, '--type=json', '-p', remove);
       expect(disowned).toMatchObject({ exitCode: 0 });

@@ -93,7 +93,7 @@ describe('EtcdGuards on a real API server', () => {
     );
     expect(established).toMatchObject({ exitCode: 0 });
     const crd = await api.kubectl('get', 'crd', 'etcdguards.etcd-guard.io', '-o', 'json');
-    // Where the API server finds the schema wanting it says so in a condition NonStructuralSchema.
+    // The API server reports schema problems in the condition NonStructuralSchema.
     expect(crd.stdout).not.toContain('NonStructural');
   });
 

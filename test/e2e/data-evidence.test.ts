@@ -78,7 +78,7 @@ function tryDeleteClaim({ name }: EtcdMember): Promise<string> {
   return api.admin.delete(`${CLAIMS}/${getClaimName(name)}`, { dryRun: ['All'] }).then(() => ALLOWED, String);
 }
 
-/** Returns the denial, or else the guard's logged reasons for allowing it: without a webhook there are none. */
+/** Returns the denial, or the logged reasons for allowing the deletion. Empty if the webhook was not called. */
 async function readAllowReasons(member: EtcdMember): Promise<readonly unknown[]> {
   const answer = await tryDeleteClaim(member);
   if (answer !== ALLOWED) return [answer];

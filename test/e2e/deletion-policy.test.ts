@@ -25,14 +25,12 @@ const LAST_CHECK = '2030-01-01T12:00:00Z';
 /** Owners that are gone. No garbage collector runs here. */
 const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: 'gone' };
 const CLAIM = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', name: 'data', uid: 'gone-too' };
-/** The API server follows policies, namespaces and EtcdGuards with a delay, and new kinds with one of up to 30 s. */
+/** The API server sees changes to policies, namespaces and EtcdGuards with a delay. New kinds take up to 30 s. */
 const POLL = { timeout: 60_000, interval: 50 };
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/**
- * How an etcd differs from a stopped one with deletion protection and one recorded claim, in a namespace labelled auto.
- */
+/** Overrides the default: a stopped etcd with deletion protection and one recorded PVC, in an `auto` namespace. */
 interface Setup {
   readonly labels?: Fields;
   readonly guard?: Fields;
@@ -53,7 +51,7 @@ let count = 0;
 beforeAll(async () => {
   api = await startKubeApiserver();
   await installChart(api, []);
-  // No guard runs, and whatever the policy lets through is to pass.
+  // etcd-guard does not run. Remove its webhooks, so that only the admission policy decides.
   await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
   const guards = '/apis/etcd-guard.io/v1alpha1/etcdguards';
   await until('EtcdGuards are served', () => api.admin.list(guards).then(() => true));
@@ -197,7 +195,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
   ])('with alice and group:storage exempt, does not let %s in groups %j delete %j', async (user, groups, kinds) => {
     const etcd = await createEtcd({
       policy: { exempt: ['alice', 'group:storage'] },
-      // Another policy holds etcd-guard's account to these.
+      // Another admission policy limits etcd-guard's service account to EtcdGuards like this one.
       guard: { labels: { 'etcd-guard.io/made-by': 'auto-protect' }, ownerReferences: [SET, CLAIM] },
     });
     await expectRefused(etcd);
@@ -260,7 +258,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     await collector.delete(etcd.guard).finally(() => collector.close());
     await settle();
     expect(await listRefused(etcd)).toEqual(['namespace']);
-    // It would hold up the deletion of the CRD.
+    // The finalizer would block the deletion of the CRD.
     await api.admin.patch(etcd.guard, { metadata: { finalizers: null } });
 
     const leaving = await createEtcd({ policy: { deletionProtection: false } });
@@ -396,7 +394,7 @@ describe('while the API server does not know the kind EtcdGuard', { timeout: 180
     unlabelled = await createEtcd({ labels: {}, policy: { deletionProtection: false } });
   }, 180_000);
 
-  // A kind that is served only after the start makes the gap certain.
+  // EtcdGuards are served only after the restart, so the API server is certain to start without that kind.
   test('lets no retried deletion through during a restart', async () => {
     await expectRefused(labelled);
     const answers = new Set<string>();
@@ -415,7 +413,7 @@ describe('while the API server does not know the kind EtcdGuard', { timeout: 180
     expect([...answers]).toContainEqual(expect.stringMatching(FAIL_CLOSED));
   });
 
-  // So it is for a request during which the EtcdGuards finish loading.
+  // This happens if the API server finishes loading the EtcdGuards in the middle of a request.
   test('keeps the data if the first policy is skipped and its copy is not', async () => {
     const witness = await createEtcd({ labels: {} });
     await expectRefused(witness);
@@ -425,7 +423,7 @@ describe('while the API server does not know the kind EtcdGuard', { timeout: 180
     await expectRefused(await createEtcd({ status: { leader: 'etcd-0' } }), ['namespace', 'guard']);
   });
 
-  // Deleting the CRD makes the gap last, which after an ordinary start is a matter of chance.
+  // After a normal start, the kind EtcdGuard is unknown only briefly, if at all. Deleting the CRD keeps it unknown.
   test('refuses in labelled namespaces only, until the command in the docs removes the policy', async () => {
     const open = await createEtcd({ policy: { deletionProtection: false } });
     await expect.poll(() => tryDryRun(labelled.namespace), POLL).toMatch(DENIED);

@@ -29,7 +29,7 @@ import { requireBinary } from '../harness/programs/require-binary.ts';
 import { hasCel, hasMatchConditions, hasMatchLabelKeys } from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 
-/** Components that add to what others bring. */
+/** Maps a component to the components that it requires. */
 const NEEDED: Readonly<Record<string, readonly string[]>> = {
   'webhook/components/etcd-only': ['webhook/components/match-conditions'],
   'webhook/components/fail-for-etcd': ['webhook/components/match-conditions'],
@@ -39,7 +39,7 @@ const UNINSTALL = join(ROOT, 'scripts/uninstall.sh');
 const AS_GUARD = '--as=system:serviceaccount:etcd-guard:etcd-guard';
 /** What the API server says when a webhook that must answer does not. */
 const NO_ANSWER = 'failed calling webhook "pods.etcd-guard.io"';
-/** One stage: the API server gives up on a webhook after 10 s, and asks twice before 1.23. */
+/** The timeout of one stage. The API server waits 10 s for a webhook, and calls it twice before 1.23. */
 const STAGE_MS = 240_000;
 
 const itemsSchema = z.object({
@@ -166,7 +166,7 @@ describeOnce('the rendered kustomizations', () => {
     expect(urls.filter(([, url]) => !url.startsWith('https://'))).toEqual([
       ['ETCD_LISTEN_METRICS_URLS', 'http://0.0.0.0:2381'],
     ]);
-    // Each file that etcd is told of lies in a volume that is mounted there.
+    // Each file in etcd's settings must be on a mounted volume.
     const files = Object.entries(settings).filter(([name]) => name.endsWith('_FILE'));
     expect(files).toHaveLength(6);
     for (const [, file] of files) {
@@ -189,7 +189,7 @@ describeOnce('the rendered kustomizations', () => {
     const copy = await createTemporaryDirectory('my-secrets');
     const component = join(DEPLOY, 'webhook/components/secrets');
     await cp(component, copy.path, { recursive: true });
-    // As the component itself says.
+    // Change the namespace, as the component's instructions say.
     const role = join(copy.path, 'secrets-role.yaml');
     const text = await readFile(role, 'utf8');
     await writeFile(role, text.replaceAll('namespace: default', 'namespace: etcd'));
@@ -265,7 +265,7 @@ describeOnce('the StatefulSet’s settings', () => {
         '2381': await findFreePort(),
       })),
     );
-    // Only where they listen and find each other is not as in the pod.
+    // Only the listen and peer addresses differ from those in the pod.
     const onLoopback = (value: string, own: number): string =>
       value.replaceAll(
         /(?:etcd-(\d)\.etcd\.etcd\.svc|0\.0\.0\.0):(2379|2380|2381)/g,
@@ -354,7 +354,7 @@ describe('on a real API server', () => {
     });
   }
 
-  /** The objects of deploy/webhook as they are, but for what writes without a change would change. */
+  /** Returns the installed objects of deploy/webhook, without the fields that even a no-op write changes. */
   async function listInstalled(): Promise<readonly unknown[]> {
     const { items } = itemsSchema.parse(JSON.parse(await runOrFail('get', '-k', webhook, '-o', 'json')));
     return items.map(({ metadata, ...rest }) => ({
@@ -383,7 +383,7 @@ describe('on a real API server', () => {
     await runOrFail('create', 'rolebinding', name, '-n=etcd', `--role=${name}`, ...subjects);
   }
 
-  /** Until etcd's pods are there, made by the StatefulSet controller; nothing runs them. */
+  /** Waits until the StatefulSet controller has created etcd's pods. No kubelet runs them. */
   async function waitForEtcdPods(): Promise<void> {
     await until('etcd has its three pods', async () => {
       const pods = await runOrFail('get', 'pods', '-n', 'etcd', '-o', 'name');
@@ -412,7 +412,7 @@ describe('on a real API server', () => {
       });
       await waitForEtcdPods();
       const pod = await runOrFail('get', 'pods', '-n', 'etcd-guard', '-o', 'json');
-      // The API server has put in what the class stands for: so it knows the class, and the quota lets it.
+      // The API server filled in the priority, so the PriorityClass exists and the quota allows it.
       expect(pod).toContain('"priority": 2000000000');
     },
     STAGE_MS,
@@ -443,7 +443,7 @@ describe('on a real API server', () => {
       ]),
     );
     const before = await listInstalled();
-    // Its own words don't tell: it calls every PodDisruptionBudget of policy/v1 configured.
+    // Compare the objects, because kubectl reports every policy/v1 PodDisruptionBudget as "configured".
     await runOrFail('apply', '-k', webhook);
     expect(await listInstalled()).toEqual(before);
     const configuration = await runOrFail(
@@ -456,13 +456,13 @@ describe('on a real API server', () => {
     expect(Buffer.from(configuration, 'base64').toString()).toBe(api.ca);
   });
 
-  /** Objects that a dry run has taken: overlays have most in common, and kubectl sends few a second. */
+  /** Objects that have passed a dry run. Each is sent once: overlays share most objects, and kubectl is slow. */
   const taken = new Set<string>();
   let readyForDryRuns: Promise<readonly string[]> | undefined;
 
   /** Gives the kinds that this server has, as kubectl lists them. */
   async function prepareDryRuns(): Promise<readonly string[]> {
-    // There already, unless these tests are run without those before them.
+    // The namespaces already exist, unless the earlier tests were skipped.
     await Promise.all(
       ['etcd-guard', 'etcd', 'etcd-control-plane'].map((name) => api.kubectl('create', 'namespace', name)),
     );
@@ -490,7 +490,7 @@ describe('on a real API server', () => {
       const objects = all.filter(
         (object) =>
           hasKind(object) &&
-          // A server before 1.25 takes it only without CEL, which the legacy overlay and crd.test.ts show.
+          // Servers before 1.25 accept the CRD only without CEL. The legacy overlay and crd.test.ts cover that.
           (object.kind !== 'CustomResourceDefinition' || path === relative(DEPLOY, webhook)) &&
           (keepsMatchConditions || !JSON.stringify(object).includes('"matchConditions"')) &&
           (keepsMatchLabelKeys || !JSON.stringify(object).includes('"matchLabelKeys"')),
@@ -583,7 +583,7 @@ describe('on a real API server', () => {
           (await runOrFail('get', 'namespace', 'etcd', '-o', 'json')).includes(NO_ANSWER.replaceAll('"', '\\"')),
         { timeoutMs: 60_000 },
       );
-      // The two-line rescue: this, and apply it again when the guard is back.
+      // The way out: delete the webhook configuration, and apply it again when etcd-guard is back.
       await runOrFail('delete', 'validatingwebhookconfiguration', 'etcd-guard');
       await until(
         'the namespace is gone',
@@ -623,7 +623,7 @@ describe('on a real API server', () => {
       expect(await runOrFail('get', 'etcdguards', '-n', 'etcd', '-o', 'name')).toContain('etcd');
 
       await runOrFail('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/injected=true');
-      // As init prints it, and two that people have made.
+      // One binding as init prints it, and two that users have created.
       await grant('etcd-guard-kv', 'etcd-guard:etcd-guard');
       await grant('etcd-guard-shared', 'etcd-guard:etcd-guard', 'backup:backup');
       await grant('mine', 'etcd-guard:etcd-guard');

@@ -18,7 +18,7 @@ import { until } from '../harness/processes/until.ts';
 
 const FORBIDDEN = `Error from server (Forbidden): ${REFUSED}`;
 const DRY = { dryRun: true };
-/** What differs from run to run. */
+/** Matches the part of a denial that differs between runs. */
 const FACTS = '\\[member [0-9a-f]+, term \\d+; \\d/3 voters healthy, quorum 2]';
 
 describe('faults around a protected etcd', { timeout: 180_000 }, () => {
@@ -60,7 +60,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         new RegExp(`${leader.name} leads etcd cluster default/etcd and ${waitPattern(first.name)}$`),
       );
 
-      // As often as it takes, without waiting for an entry to end.
+      // The broken pod can be deleted repeatedly, without waiting for a reservation to expire.
       for (const fixed of [false, true]) {
         if (fixed) etcd.insteadOf.clear();
         const since = new Date();
@@ -198,7 +198,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
     async function killReplicaDuringHandOff(attempts = 3): Promise<EtcdMember> {
       const doomed = await cluster.startReplica();
       const { leader } = await etcd.readRoles();
-      // A connection to every member, so that it is the hand-off that takes time.
+      // Connect to every member first, so that the next review spends its time on the hand-off.
       await doomed.review(evictionReview(leader.name, DRY));
       let answer: ReviewResponse | undefined;
       const answering = doomed.review(evictionReview(leader.name)).then(
@@ -229,7 +229,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       const candidate = etcd.etcd.members.find(({ id }) => id === entry?.handOffTo);
       if (candidate === undefined) throw new Error('no candidate');
 
-      // The move itself may have been asked for, or not yet.
+      // The replica may have been killed before or after it sent MoveLeader.
       const { message } = await getRefusal(other, await buildReview(etcd, candidate.name));
       expect(message).toMatch(
         new RegExp(
@@ -319,7 +319,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         });
 
         await etcd.reserve(first.name, 121);
-        // A DELETE minds no budget.
+        // PodDisruptionBudgets don't apply to a DELETE.
         const since = new Date();
         expect(await etcd.remove(second.name)).toMatchObject({ exitCode: 0 });
         expect(await cluster.waitForDecision(second.name, since)).toMatchObject({ reason: 'Spared' });
@@ -397,7 +397,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         `Warning: Don't delete another member of etcd cluster default/scratch until ${first.name} is healthy again: 2 healthy voters remain, the minimum.`,
         `Warning: ${first.name} keeps its data on an emptyDir: the data is deleted with the pod.`,
       ]);
-      // It comes back without the data that made it this member, and etcd refuses to start so.
+      // The pod returns without the member's data, so etcd refuses to start.
       await rm(first.dataDir, { recursive: true });
       await etcd.replace(first);
       await etcd.waitUntilDown(first.name);
@@ -405,7 +405,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(held.stderr).toMatch(new RegExp(`^${escapeRegExp(FORBIDDEN)}${second.name} ${waitPattern(first.name)}$`));
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
 
-      // Its repair: a new member in its place, then a new pod.
+      // Repair it by replacing first the member and then the pod.
       const { exitCode } = await etcd.etcd.etcdctlAt([leader.name], 'member', 'remove', first.id);
       expect(exitCode).toBe(0);
       await until('the member is added again', async () => {
@@ -475,7 +475,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
     for (const name of dead) {
       expect(await etcd.remove(name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
     }
-    // Terminating for as long as pods use it, which nobody notices.
+    // The PVC stays Terminating while pods use it, which is easy to miss.
     await cluster.api.kubectl('delete', 'pvc', 'data', '--wait=false');
     for (const name of dead) {
       const { exitCode, stderr } = await etcd.remove(name, '--dry-run=server');
@@ -518,7 +518,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         unverifiablePattern(locked, first.name, `${title} lacks password \\(it has username\\)`, mend),
       );
       await writeSecret(cluster, 'etcd-auth', { username: 'root', password: 'wrong' });
-      // What etcd asks for depends on its version. Where none of it needs a user, the guard can judge.
+      // Which calls need a login depends on etcd's version. If none does, the wrong password has no effect.
       const wrong = await cluster.replicas[0].review(await buildReview(locked, first.name, DRY));
       const said = wrong.allowed ? 'allowed' : wrong.status?.message;
       expect(said).toMatch(/^allowed$|invalid user ID or password/);
@@ -574,7 +574,7 @@ async function getRefusal(replica: GuardProcess, review: unknown): Promise<NonNu
   return status;
 }
 
-/** What both replicas say, which has to be the same, once rights and Secret are there. */
+/** Waits until both replicas give the expected answer. Permissions and Secrets take effect with a delay. */
 async function expectBothToSay(
   replicas: GuardedCluster['replicas'],
   guarded: GuardedEtcd,

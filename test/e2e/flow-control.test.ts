@@ -18,10 +18,10 @@ const COMPONENT = join(DEPLOY, 'webhook/components/flow-control/flow-schema.yaml
 const ACCOUNTS = 'system:serviceaccounts';
 const DRAINER = { user: 'system:serviceaccount:default:drainer', groups: [ACCOUNTS] };
 const GUARD = { user: 'system:serviceaccount:etcd-guard:etcd-guard', groups: [ACCOUNTS] };
-/** More than the API server below has places for, and fewer than it lets wait. */
+/** More requests than this API server runs concurrently, but fewer than it queues. */
 const EVICTIONS = 60;
 
-/** The webhook answers none before the end, as a guard whose own requests wait behind them. */
+/** The webhook holds all evictions until the end, like an etcd-guard whose own API requests queue behind them. */
 describe('an API server that is saturated by evictions waiting for etcd-guard', () => {
   let api: KubeApiserver;
   let drainer: KubeClient;
@@ -60,7 +60,7 @@ describe('an API server that is saturated by evictions waiting for etcd-guard', 
       },
       webhookConfiguration(webhook.port, authority.cert),
     );
-    // No eviction gives its place back while the test runs.
+    // With this timeout, no eviction frees its seat in the API server during the test.
     const patience = [{ op: 'replace', path: '/webhooks/0/timeoutSeconds', value: 30 }];
     const patched = await api.kubectl(
       'patch',
@@ -91,7 +91,7 @@ describe('an API server that is saturated by evictions waiting for etcd-guard', 
     }
   }
 
-  /** Whether a request of the guard's comes through at once. */
+  /** True if the API server answers a request from etcd-guard's user within 1.5 s. */
   async function isAnswered(): Promise<boolean> {
     const request = guard.requestText('GET', '/version').then(() => true);
     return Promise.race([request, pause(1_500, false)]);

@@ -22,7 +22,7 @@ const DOWN = 'failed calling webhook "pods.etcd-guard.io"';
 const MEMBER: Shape = { containers: [{ name: 'etcd', image: 'etcd' }] };
 
 let api: KubeApiserver;
-/** Whether the server can look for signs of etcd. */
+/** True if the server supports the match conditions that recognize etcd pods. */
 let hasEtcdFilter: boolean;
 let pods = 0;
 
@@ -49,7 +49,6 @@ async function create(shape: Shape): Promise<string> {
   return name;
 }
 
-/** Whether a pod can be deleted. */
 async function canDelete(shape: Shape): Promise<boolean> {
   return canGo(await create(shape));
 }
@@ -64,7 +63,7 @@ async function canGo(name: string, options: object = { gracePeriodSeconds: 0 }):
   }
 }
 
-/** As the chart has them for this server; of one name. */
+/** Applies the webhook configuration of this name, as the chart renders it for this server. */
 async function applyWebhooks(name: string, ...flags: readonly string[]): Promise<void> {
   const version = `--kube-version=${hasEtcdFilter ? '1.34.3' : '1.20.2'}`;
   const all = ['template', join(ROOT, CHART), version, ...flags];
@@ -142,7 +141,7 @@ describe('evictions while etcd-guard is down', () => {
   test('are refused by default, and left to the PDBs with webhook.evictionFailurePolicy=Ignore', async () => {
     const free = await create(MEMBER);
     const budgeted = await create({ ...MEMBER, labels: { app: 'kv' } });
-    // A budget is for pods that have started.
+    // A PodDisruptionBudget does not protect Pending pods.
     await api.admin.patch(`${PODS}/${budgeted}/status`, { status: { phase: 'Running' } });
     const apiVersion = await readBudgetVersion(api);
     const spec = { minAvailable: 1, selector: { matchLabels: { app: 'kv' } } };
@@ -276,7 +275,7 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
     return (await execa(await findHelmBinary(), all, { env })).stdout;
   }
 
-  /** As a guard of that version has written it. */
+  /** Creates an EtcdGuard as the earlier version would have written it. */
   async function createGuard(): Promise<void> {
     const path = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/kv';
     await api.apply({
@@ -299,7 +298,7 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
     await waitForWebhookChanges();
     expect(await canGo(hidden, dryRun)).toBe(false);
 
-    // Whoever insists is told what is not protected then, and how to put it right.
+    // A user who forces the upgrade is told which pods are unprotected, and how to fix that.
     await helm('upgrade', 'etcd-guard', join(ROOT, CHART), `--set=webhook.etcdOnly=${hasEtcdFilter}`);
     const [command = ''] = /kubectl label pod [^,]*=etcd/.exec(await readStatus()) ?? [];
     expect(command !== '').toBe(hasEtcdFilter);

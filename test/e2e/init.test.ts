@@ -64,7 +64,7 @@ const IMAGE = {
 /** An etcd `kv`: `files` are the Secret `kv`, mounted at `/pki`, and `config` a ConfigMap at `/config`. */
 interface Installation {
   readonly container: Readonly<Record<string, unknown>>;
-  /** Without one it is a pod `kv-0`. */
+  /** The default is a bare pod `kv-0`. */
   readonly kind?: 'Deployment' | 'StatefulSet';
   readonly replicas?: number;
   readonly files?: Files;
@@ -72,7 +72,7 @@ interface Installation {
   readonly config?: Files;
 }
 
-/** By their namespaces, each with the `spec.members` that reach it. */
+/** Installations by namespace, each with the `spec.members` that is needed to reach it. */
 const REACHED: Readonly<Record<string, Installation & { readonly members?: object }>> = {
   'config-file-copied-by-a-script': {
     container: {
@@ -125,7 +125,7 @@ client-transport-security: {cert-file: /pki/tls.crt, key-file: /pki/tls.key}
   },
 };
 
-/** Each with why nothing is printed for it. */
+/** Installations for which init prints no EtcdGuard, each with the reason. */
 const LEFT_OUT: Readonly<Record<string, Installation & { readonly why: string }>> = {
   'client-certificate-nowhere': {
     container: { command: ['/opt/secretive'], ports: BOTH_PORTS },
@@ -166,7 +166,7 @@ const TWO_MEMBERS = workload(
 let cluster: GuardedCluster;
 let api: KubeApiserver;
 let kubelets: readonly Kubelet[] = [];
-/** Of the namespace `secure`: three members that keep their data, and ask for a certificate and a password. */
+/** The etcd in the namespace `secure`: three members with persistent data that need a certificate and a password. */
 let secure: EtcdCluster;
 let proposal: { readonly stdout: string; readonly stderr: string };
 const ended = new AbortController();
@@ -243,7 +243,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
       'etcd loses its quorum with node node-a, which runs 3 of its 3 voters',
     ];
     const { status } = await waitUntilReached('secure', 3);
-    // This installation has no Service, which is worse.
+    // This installation has no Service, and that reason takes precedence.
     expect(status).toMatchObject({ reason: 'ServiceMissing', disruptionsAllowed: 1 });
     // It rejects unless the exit code is 0. On a busy machine the logins can miss their time limit.
     const shown = await until('status succeeds', () => runEtcdGuard('status', '--namespace=secure'), PATIENT);
@@ -352,7 +352,7 @@ function findMessage(namespace: string): string | undefined {
   return proposal.stderr.split(/^(?=\S)/m).find((text) => text.startsWith(`${namespace}/`));
 }
 
-/** Its guard, once that reaches so many members. */
+/** Waits until the namespace's EtcdGuard reaches this many members, and returns the EtcdGuard. */
 function waitUntilReached(namespace: string, members: number): Promise<KubeObject> {
   const path = `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/kv`;
   const hasReachedEtcd = async () => {
@@ -424,12 +424,12 @@ async function install(namespace: string, installation: Installation): Promise<v
   await waitForRollout(namespace, kind);
 }
 
-/** Its data is gone with its pods. */
+/** Returns a workload without persistent volumes. */
 function workload(kind: 'Deployment' | 'StatefulSet', replicas: number, ...args: string[]): Installation {
   return { kind, replicas, container: { command: ['etcd', CLIENT, ADVERTISED, ...args] } };
 }
 
-/** As charts keep their material: the CA in a ConfigMap, the rest under keys of their own. */
+/** Stores the credentials as charts do: the CA in a ConfigMap, and the rest under custom keys. */
 async function installWithAuth(etcd: EtcdCluster): Promise<Installation> {
   const { members, certificates } = etcd;
   const { serverCertificate, port } = etcd.member('kv-0');
@@ -478,7 +478,7 @@ function withCertificateOf(name: string): object {
   return { tls: { ca: { secret: { name: 'kv', key: 'ca.crt' } }, cert, keySecret } };
 }
 
-/** How a member of that name is reached by others. */
+/** Returns the flags that let peers reach this member. */
 function buildPeerFlags(name: string, host: string): readonly string[] {
   return [
     `--name=${name}`,
@@ -489,7 +489,7 @@ function buildPeerFlags(name: string, host: string): readonly string[] {
 
 const ACCOUNT = 'system:serviceaccount:kv-system:kv-operator';
 
-/** The kind that it looks after, and its rights. */
+/** The operator's CRD and RBAC objects. */
 const OPERATOR = [
   {
     apiVersion: 'apiextensions.k8s.io/v1',
@@ -527,7 +527,7 @@ const OPERATOR = [
   },
 ];
 
-/** A member as an operator makes it that replaces pods instead of having them restarted. */
+/** Returns a member's pod, as created by an operator that replaces pods instead of restarting them. */
 function ownedMember(name: string, names: readonly string[], owner: KubeObject): unknown {
   const { apiVersion, kind, metadata } = owner;
   const reference = { apiVersion, kind, name: metadata.name, uid: metadata.uid, controller: true };

@@ -138,9 +138,9 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
 
   describe('a rolling update of pods with the gate', () => {
     let db: StatefulEtcd;
-    /** By member: the process that has not yet caught up. */
+    /** The processes that have not caught up yet, by member name. */
     const slow = new Map<string, ManagedProcess>();
-    /** Members that are stopped as soon as they serve, before anybody is told where they are. */
+    /** Members to pause as soon as they serve, before the kubelet reports their address. */
     const toBeSlow = new Set<string>();
 
     beforeAll(async () => {
@@ -184,7 +184,7 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
       });
       const member = await until('db-2 runs again', () => slow.get('db-2'), LONG);
 
-      // Its port takes connections, its container runs: all that a probe of the port would ask.
+      // The container runs and its port accepts connections, so a TCP probe would succeed.
       await until('its container is ready', async () => (await readReadiness('db-2')).containers === 'True', LONG);
       await waitForCondition('db-2', 'False', 'NoAnswer');
       expect(await readReadiness('db-2')).toEqual({ containers: 'True', pod: 'False' });
@@ -192,7 +192,7 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
       await writeMuch();
       expect(await readOtherUids()).toEqual(untouched);
 
-      // It gets a few milliseconds in a hundred, and has all of that to catch up with.
+      // The member runs only a few percent of the time, so it catches up slowly.
       const sluggish = throttle(member);
       const whileWaiting: unknown[] = [];
       await until(
@@ -200,7 +200,7 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
         async () => {
           const seen = await readOtherUids();
           const found = await readCondition('db-2', GATE.conditionType);
-          // Read in this order: as long as it is not in sync, nothing else has been touched before.
+          // The uids were read before the condition, so they date from a time when db-2 was not in sync.
           if (found?.status !== 'True') whileWaiting.push(seen);
           return found?.status === 'True';
         },
@@ -224,7 +224,7 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
       return Object.fromEntries(pods.map(({ metadata: { name, uid } }) => [name, uid]));
     }
 
-    /** Many more entries than a member may be behind, through those that are not slow. */
+    /** Writes many more entries than maxRaftLag, through the members that are not slow. */
     async function writeMuch(): Promise<void> {
       const hosts = db.etcd.members.filter(({ name }) => !slow.has(name));
       const client = new Etcd3({ hosts: hosts.map(({ clientUrl }) => clientUrl) });
@@ -257,7 +257,7 @@ const LAG = 5;
 const BEHIND = 1_000;
 const AT_ONCE = 50;
 
-/** A pod that asks, unless its labels say otherwise. */
+/** Returns a pod that opts in to injection, unless `labels` overrides that. */
 function buildPod(name: string, labels: Readonly<Record<string, string>>, spec: object = {}): unknown {
   const metadata = name.endsWith('-') ? { generateName: name } : { name };
   return {

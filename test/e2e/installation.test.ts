@@ -45,7 +45,7 @@ describe('an installation', () => {
   let cluster: InstalledGuard;
   let etcd: GuardedEtcd;
   let directory: TemporaryDirectory;
-  /** Below deploy, for this server. */
+  /** The folder below deploy/ that fits this API server's version. */
   let folder: string;
   /** Manifests for `kubectl apply -f`: those of the released commit, and today's. */
   let manifests: Readonly<Record<'released' | 'current', string>>;
@@ -93,7 +93,7 @@ describe('an installation', () => {
     return stdout;
   }
 
-  /** What a change must not lose. */
+  /** Reads the state that must survive a change of the installation. */
   async function readKept() {
     const { admin } = cluster.api;
     const { metadata, spec } = await admin.get(etcd.guardPath);
@@ -127,7 +127,7 @@ describe('an installation', () => {
     return [...faults];
   }
 
-  /** What goes wrong in a change with a reservation under way: deletions that no guard decides, what is lost. */
+  /** Makes the change while a reservation exists. Returns the deletions that no replica decided, and any lost state. */
   async function findFaults(change: () => Promise<unknown>): Promise<readonly string[]> {
     await etcd.makeWhole();
     await etcd.reserve('etcd-0', 0);
@@ -168,7 +168,7 @@ describe('an installation', () => {
     const printed = await paste(readUpgradeBlocks('Upgrade').join(''));
     const [, tag = ''] = /^docker .* -t etcd-guard:(\S+)/m.exec(printed) ?? [];
     expect(printed).toContain(`kind load docker-image etcd-guard:${tag}`);
-    // Under a tag that it has already, a node goes on with the earlier program.
+    // If the node already had this tag, it would keep running the earlier program.
     expect(Object.keys(images)).not.toContain(tag);
     images[tag] = inject('program');
     return tag;
@@ -340,7 +340,7 @@ describe('an installation', () => {
       async (_who, managers) => {
         const flags = managers.map((name) => ['--server-side', '--force-conflicts', `--field-manager=${name}`]);
         const faults = await findFaults(async () => {
-          // The first time takes the fields over, the second one is what goes on for ever.
+          // The first apply takes ownership of the fields. The second behaves like all later ones.
           await apply(manifests.current, ...flags.flat());
           await apply(manifests.current, ...flags.flat());
           await cluster.waitForRollout();

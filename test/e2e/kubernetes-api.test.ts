@@ -80,7 +80,7 @@ describe('the Kubernetes client on a real API server', () => {
     expect(await api.get(MAPS, 'a', MS)).toEqual(first);
     const patched = await api.patch(MAPS, 'a', { data: { by: null, more: 'x' } }, { timeoutMs: MS });
     expect(patched).toMatchObject({ data: { more: 'x' } });
-    // It rests on a version, and so on a life: another object of that name is none of its business.
+    // A replace carries a resourceVersion, so it can't overwrite a new object with the same name.
     await server.admin.delete('/api/v1/namespaces/default/configmaps/a');
     expect(await api.get(MAPS, 'a', MS)).toBe(null);
     const gone = await catchFailure(api.replace(MAPS, patched, { timeoutMs: MS }));
@@ -98,7 +98,7 @@ describe('the Kubernetes client on a real API server', () => {
     const swapped = await api.replace(GUARDS, next, swap);
     expect(swapped).toMatchObject({ spec, status: { leader: 'etcd-0' } });
     expect((await catchFailure(api.replace(GUARDS, next, swap))).code).toBe('conflict');
-    // From a list an object is as it is from a get, and can be written like it.
+    // A list returns the object in the same form as a get, so it can be written back too.
     expect(await api.list(GUARDS, {}, MS)).toEqual([swapped]);
   });
 

@@ -179,7 +179,7 @@ describe.concurrent('after a full outage', () => {
     await etcd.crash(0, 1);
     await etcd.wipe(0, 1);
     await etcd.restart([0, 1]);
-    // With a higher term than theirs, the frozen member would depose their leader.
+    // The frozen member would depose the others' leader if its term were higher than theirs.
     while ((await etcd.readStatus(0)).term <= term) {
       await etcd.crash(0, 1);
       await etcd.restart([0, 1]);

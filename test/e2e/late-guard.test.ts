@@ -30,7 +30,7 @@ beforeAll(async () => {
     revision: BEFORE_FAIL_FOR_ETCD,
     flags: '--set=autoProtect.enabled=true',
     firstHost: 187,
-    // The first needs an index that the second makes.
+    // The taint eviction controller needs an index that the DaemonSet controller creates.
     controllers: ['taint-eviction-controller', 'daemonset-controller'],
   });
   ({ cluster, etcd } = upgraded);
@@ -136,7 +136,7 @@ const BREAK_GLASS = { annotations: { 'etcd-guard.io/break-glass': 'INC-1' } };
 const DISABLED = { labels: { 'etcd-guard.io/protect': 'disabled' } };
 const JOB = { apiVersion: 'batch/v1', kind: 'Job', name: 'backup', uid: 'none', controller: true };
 
-/** What each pod has other than a Ready container with etcd's image. */
+/** How each pod differs from the default, which has a Ready container with etcd's image. */
 const PODS: Readonly<Record<string, { metadata?: object; spec?: object; status?: object }>> = {
   'etcd-0': {},
   'kv-0': {},
@@ -248,7 +248,7 @@ async function send([user, request, name]: Case, namespace = MIXED): Promise<str
 const getWebhook = ([, request, name]: Case) =>
   request === 'delete claim' || name.startsWith('persistent') ? 'claims' : 'pods';
 
-/** Creates a Node that these pods fill. Each is younger than the one before, and has the node's name before its own. */
+/** Creates a Node and fills it with these pods, oldest first. Their names get the node's name as a prefix. */
 async function fillNode(nodeName: string, namespace: string, specs: Readonly<Record<string, object>>): Promise<void> {
   await admin.create('/api/v1/nodes', {
     metadata: { name: nodeName, labels: { node: nodeName } },
@@ -256,7 +256,7 @@ async function fillNode(nodeName: string, namespace: string, specs: Readonly<Rec
   });
   for (const [index, [name, spec]] of Object.entries(specs).entries()) {
     await createPod(namespace, `${nodeName}-${name}`, {
-      // No kubelet is there to end it.
+      // No kubelet runs here to finish the pod's deletion.
       spec: { ...spec, nodeName, terminationGracePeriodSeconds: 0 },
       status: { ...READY, phase: 'Running', startTime: new Date(2020, index).toISOString() },
     });
@@ -280,7 +280,7 @@ describe('while etcd-guard is down', { timeout: 120_000 }, () => {
 
   beforeAll(async () => {
     await cluster.stopReplica();
-    // The API server then asks about every pod, so that a request which both webhooks miss shows.
+    // Review every pod, so that the test notices a request that neither webhook receives.
     await cluster.upgrade('webhook.etcdOnly=false', 'restarts.enabled=true');
     for (const [namespace, protect] of Object.entries({ mixed: 'auto', 'by-hand': 'enabled' })) {
       const path = `/api/v1/namespaces/${namespace}`;

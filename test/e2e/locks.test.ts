@@ -106,13 +106,13 @@ class TestNamespace {
     await this.#cluster.waitUntilLocksEnforced(this.name);
   }
 
-  /** `pods/my-pod` */
+  /** Returns the API path of an object such as `pods/my-pod`. */
   path(object: string): string {
     const root = /^(exclusivelocks|etcdguards)\b/.test(object) ? OURS : '/api/v1';
     return `${root}/namespaces/${this.name}/${object}`;
   }
 
-  /** null takes off the label that has the API server ask about it. */
+  /** Sets the label that enables the lock webhook in this namespace. Null removes it. */
   async label(value: 'enabled' | null): Promise<void> {
     const labels = { 'etcd-guard.io/lock': value };
     await this.admin.patch(`/api/v1/namespaces/${this.name}`, { metadata: { labels } });
@@ -126,7 +126,7 @@ class TestNamespace {
     return this.#cluster.api.kubectl(`--namespace=${this.name}`, ...args);
   }
 
-  /** As an actor whom the locks of these tests let pass. */
+  /** Runs kubectl as the service account that these tests' locks allow. */
   runAsJonny(...args: readonly string[]): Promise<CommandResult> {
     return this.kubectl(...args, `--as=system:serviceaccount:${this.name}:jonny-op`, `--as-group=${MASTERS}`);
   }
@@ -160,7 +160,7 @@ const statusSchema = z.object({
     .default([]),
 });
 
-/** The condition of this type as `status reason: message`, once it has this reason. */
+/** Waits until the condition has this reason, and returns it as `status reason: message`. */
 function waitForCondition(
   room: TestNamespace,
   name: string,
@@ -180,7 +180,7 @@ function waitForCondition(
   );
 }
 
-/** Without what kubectl says of a deletion since 1.34 only. */
+/** Removes the "from ... namespace" that kubectl prints after a deletion since 1.34. */
 function normalizeOutput(output: string): string {
   return output.replaceAll(/(?<=" deleted) from \S+ namespace$/gm, '');
 }
@@ -537,7 +537,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await until('my-pod is gone', async () =>
         (await admin.list(path)).every(({ metadata }) => metadata.name !== 'my-pod'),
       );
-      // It is nobody's privilege to delete what is not terminating.
+      // Even the kubelet may not delete a locked pod that is not terminating.
       expect(await catchRejection(kubelet.delete(`${path}/other`))).toContain('nobody may DELETE pods');
     });
 
@@ -608,7 +608,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     await until('all locks are lifted', label);
   });
 
-  /** Waits until REASON of that object in the default namespace is this. */
+  /** Waits until the object in the default namespace has this `status.reason`. */
   async function waitForReason(object: string, reason: string): Promise<void> {
     await until(`${object} is ${reason}`, async () => {
       const { status } = await cluster.api.admin.get(`${OURS}/namespaces/default/${object}`);

@@ -11,7 +11,7 @@ import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/pr
 const kubectl = await findCurrentKubectl();
 const readText = (file: string): string => readFileSync(join(DEPLOY, file), 'utf8');
 
-/** Components that change what others bring, with these. */
+/** Maps a component to the components that it requires. */
 const ADDS_TO: Readonly<Record<string, readonly string[]>> = {
   'webhook/components/etcd-only': ['webhook/components/match-conditions'],
   'webhook/components/fail-for-etcd': ['webhook/components/match-conditions'],
@@ -39,7 +39,7 @@ describe('the schema check of the deploy folder', () => {
     await directory.remove();
   });
 
-  /** What the copy of deploy renders; a component with what it is for. */
+  /** Renders a folder in the copy of deploy/. A component is rendered together with its base. */
   async function renderHere(path: string): Promise<readonly Manifest[]> {
     const found = listKustomizations().find((one) => one.path === path);
     if (found?.kind === 'Kustomization') return render(kubectl, join(directory.path, 'deploy', path));

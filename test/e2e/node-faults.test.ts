@@ -32,7 +32,7 @@ beforeAll(async () => {
   cluster = await GuardedCluster.start(inject('program'));
   ({ api } = cluster);
   await cluster.registerFrom('60-webhook.yaml');
-  // As auto-protect grants it.
+  // Grant the permission to read ConfigMaps, as auto-protect does.
   await api.kubectl('create', 'role', 'options', '--verb=get', '--resource=configmaps');
   await api.kubectl('create', 'rolebinding', 'options', '--role=options', `--user=${GUARD_USER}`);
   await api.kubectl('create', 'configmap', 'options', '--from-literal=ETCD_DATA_DIR=/data/etcd');
@@ -199,7 +199,7 @@ describe.concurrent('etcd without a quorum', { timeout: 240_000 }, () => {
     }
     await loseNodes(db, lost, 'at once');
     expect((await api.admin.get(`${CLAIMS}/${getClaimName(lost[0])}`)).metadata).toMatchObject({ ownerReferences });
-    // Nodes are tainted 10 s apart by default, so the second pod is judged beside a quorum, as if it alone were lost.
+    // Nodes are tainted 10 s apart by default, so the quorum is back when the second pod is reviewed.
     for (const pod of lost) {
       await endToleration(pod);
       await waitUntilReplaced(pod);
@@ -322,7 +322,7 @@ test.concurrent.for(twins)(
     await waitForBudget(2);
     await until('the PDB refuses', async () => (await evict()).includes('disruption budget'), WAIT);
     if (guard !== null) {
-      // The probe takes 65 s.
+      // Backdate the reservation, as if the readiness probe had taken 65 s.
       const { uid = '' } = (await api.admin.get(`${PODS}/${next}`)).metadata;
       const disruptedPods = { [uid]: { time: new Date(Date.now() - 65_000).toISOString() } };
       await api.admin.patch(`${GUARDS}/${name}/status`, { status: { disruptedPods } });

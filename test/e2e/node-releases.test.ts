@@ -34,7 +34,7 @@ describe('a cluster with one replica on Node 22, one on Node 26, and members tha
     return deleteReview(name, { uid, metadata: { labels }, dryRun: true });
   }
 
-  /** What clients of etcd need, and the right of the guard to read it. */
+  /** Creates the Secret with etcd's client credentials, and lets etcd-guard read it. */
   async function giveSecret(): Promise<void> {
     const files = etcd.etcd.certificates;
     if (files === undefined) throw new Error('no certificates');

@@ -24,7 +24,7 @@ const auditSchema = z.looseObject({
   annotations: z.record(z.string(), z.string()).default({}),
 });
 
-/** As they stand in the log. */
+/** Returns the annotations as they appear in the audit log. */
 function auditAnnotations(decision: string, reason: string, member: string) {
   return {
     [`${WEBHOOK}/decision`]: decision,
@@ -34,7 +34,7 @@ function auditAnnotations(decision: string, reason: string, member: string) {
   };
 }
 
-/** Its labels in order. */
+/** The labels in `series` must be sorted. */
 async function readSample(replica: GuardProcess, series: string): Promise<number | undefined> {
   const [name = ''] = series.split('{', 1);
   return (await replica.readSamples(name))[series];
@@ -51,7 +51,7 @@ describe('observing etcd-guard in a cluster', () => {
   let auditLog: string;
 
   beforeAll(async () => {
-    // What is in the docs runs it.
+    // The commands from the docs use jq.
     requireBinary('jq');
     directory = await createTemporaryDirectory('audit');
     auditLog = join(directory.path, 'audit.log');
@@ -77,7 +77,7 @@ describe('observing etcd-guard in a cluster', () => {
       .filter(({ objectRef, verb }) => objectRef.name === pod && verb !== 'patch');
   }
 
-  /** The two, the one that keeps the status first. */
+  /** Returns both replicas. The first is the one that writes the status. */
   async function orderReplicas(): Promise<readonly [GuardProcess, GuardProcess]> {
     const [a, b] = cluster.replicas;
     return until('one keeps the status', async () => {

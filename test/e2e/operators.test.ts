@@ -239,7 +239,7 @@ describe.concurrent.each([
 
   test('is paused, and comes back with its data', inOrder, async ({ expect }) => {
     const [last] = await settle(3);
-    // The operator does not wait for the garbage collector, which may so find etcd stopped.
+    // The operator does not wait for the garbage collector, so etcd may be stopped before the collector acts.
     await cluster.withControllersPaused(async () => {
       await etcd.change({ paused: true });
       await waitUntilGone(cluster.api, `${PODS}/${last}`, WAIT.timeoutMs);

@@ -16,9 +16,9 @@ import { requireBinary } from '../harness/programs/require-binary.ts';
 import { untypedResource } from '../../src/kubernetes/api/resources.ts';
 
 const CRD = fileURLToPath(new URL('../../deploy/webhook/10-crd.yaml', import.meta.url));
-/** In the API server's certificate, and known to the proxies alone. */
+/** A name in the API server's certificate that only the proxies can resolve. */
 const NAME = 'kubernetes.default.svc';
-/** No loopback address to Go, and yet this machine. */
+/** This address reaches the local machine, but Go does not treat it as loopback. */
 const HERE = '0.0.0.0';
 const LOGIN = 'me:p@ss';
 
@@ -55,7 +55,7 @@ describe('an API server behind a proxy', () => {
     await home?.remove();
   });
 
-  /** The administrator's, with other fields of the cluster. */
+  /** Writes a copy of the administrator's kubeconfig, with this host and these cluster fields. */
   async function writeKubeconfig(host: string, cluster: Variables = {}): Promise<string> {
     const config = configSchema.parse(parse(await readFile(api.kubeconfig, 'utf8')));
     Object.assign(config.clusters[0].cluster, { server: `https://${host}:${port}`, ...cluster });
@@ -64,7 +64,7 @@ describe('an API server behind a proxy', () => {
     return file;
   }
 
-  /** Runs both with the same configuration and environment. Returns their exit codes and our output. */
+  /** Runs kubectl and etcd-guard with the same kubeconfig and environment. Returns both exit codes and our output. */
   async function runBothWith(file: string, variables: Variables, run = runCommand) {
     const env = { HOME: home.path, KUBECONFIG: file, ...variables };
     const options = { reject: false, extendEnv: false, env };
@@ -103,7 +103,7 @@ describe('an API server behind a proxy', () => {
     expect(await runBothWith(http, variables)).toEqual(FINE);
     const before = socks.asked.length;
     const other = await writeKubeconfig(NAME, { 'proxy-url': `socks5://${socks.address}` });
-    // By the program, whose bundle has to have the agent for it.
+    // Run the built program, to check that its bundle includes the SOCKS agent.
     expect(await runBothWith(other, variables, runProgram)).toEqual(FINE);
     expect(socks.asked.length).toBeGreaterThanOrEqual(before + 2);
   });

@@ -149,7 +149,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     };
     const { leader, first, second } = await whole.readRoles();
     const answers = [await resize(leader.name), await resize(first.name), await resize(second.name)];
-    // Before 1.36 the server refuses it by itself, so no member is restarted unjudged there either.
+    // Before 1.36 the API server itself rejects the resize, so no member restarts without a review.
     const expected = (await hasPodResize(api))
       ? [/denied the request: whole-\d leads/, /^resized$/, /denied the request: whole-\d has to wait/]
       : answers.map(() => /pod-level resources|could not find the requested resource/);

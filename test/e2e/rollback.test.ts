@@ -80,7 +80,7 @@ const storedSchema = z.object({
   spec: z.looseObject({ policy: z.looseObject({ deletionProtection: z.boolean().optional() }) }),
   status: z.object({
     quorumSeenTime: z.string(),
-    // Without the raft index, which moves on.
+    // Omits the raft index, which keeps changing.
     volumes: z.record(z.string(), z.object({ claim: z.string(), member: z.string() })),
   }),
 });
@@ -236,7 +236,7 @@ async function reserveFollower(namespace: string): Promise<unknown> {
   return reservations;
 }
 
-/** Changes the version, and checks that it honours and keeps all that the running one stores about a new etcd. */
+/** Creates an etcd, changes etcd-guard's version, and checks that the stored state is kept and still applies. */
 async function expectNothingLost(namespace: string, changeVersion: () => Promise<void>): Promise<void> {
   await runProtectedEtcd(namespace);
   const [stored, certificate] = [await readStored(namespace), await readCertificate()];

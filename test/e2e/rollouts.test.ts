@@ -17,7 +17,7 @@ const NAMESPACE = '/api/v1/namespaces/etcd-guard';
 const DEPLOYMENT = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard';
 const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
 
-/** The components that a cluster of one bare worker can't run, each with what its pods then say. */
+/** The components that can't run on a single plain worker node, each with the error that its pods report. */
 const LACKING = {
   'control-plane': "didn't match Pod's node affinity",
   'client-certificate': '"etcd-guard-client-ca" not found',
@@ -88,7 +88,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     await api?.stop();
   });
 
-  /** As a kubelet, which starts no pod without its volumes. */
+  /** Like a kubelet, fails to start a pod whose Secret or ConfigMap is missing. */
   async function run({ spec }: KubeObject): Promise<RunningPod> {
     for (const { secret, configMap } of volumesSchema.parse(spec?.['volumes'])) {
       if (secret) await api.admin.get(`${NAMESPACE}/secrets/${secret.secretName}`);
@@ -111,7 +111,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     await api.admin.requestText('PUT', DEPLOYMENT, deployment);
   }
 
-  /** For a moment its status still tells of the rollout that failed before. */
+  /** Retries, because the Deployment's status shows the previous, failed rollout for a moment. */
   async function reset(): Promise<void> {
     await apply();
     await until('the guard runs without components', async () => (await waitForRollout(api)) === 'finished');
@@ -123,7 +123,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
       .filter((name) => !Object.hasOwn(LACKING, name))
       .filter((name) => readFileSync(join(all, name, 'kustomization.yaml')).includes('kind: Deployment'));
     expect(others).toContain('openshift');
-    // One of them needs the policy.
+    // One of the other components requires deletion-protection.
     await apply('deletion-protection', ...others);
     expect(await waitForRollout(api)).toBe('finished');
   });
@@ -140,7 +140,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
         const pods = await api.admin.requestText('GET', `${NAMESPACE}/pods`);
         return pods.replaceAll('\\"', '"').includes(why);
       });
-      // As if that time had passed.
+      // Shorten the deadline instead of waiting for it.
       await api.admin.patch(DEPLOYMENT, { spec: { progressDeadlineSeconds: 1 } });
       expect(await waitForRollout(api)).toBe('failed');
       await expect
@@ -181,7 +181,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
   test('finishes with what init prints for RKE2 with the profile cis and a custom data-dir', async () => {
     await reset();
     await install(api, []);
-    // What init prints rests on what kubectl has applied.
+    // Use the real kubectl, because init's output depends on what `kubectl apply` has stored.
     const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: await renderGuardWith() });
     expect(await api.kubectlWith(list, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
     const args = JSON.stringify(['server', '--profile', 'cis', '--data-dir', '/data/rke2']);
@@ -221,7 +221,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
       },
     );
     const pod = `/api/v1/namespaces/${guard}/pods/${name}`;
-    // Broken: it runs, and no answer of its own makes it ready.
+    // Simulate a broken pod, which runs but never becomes Ready.
     await api.admin.merge(`${pod}/status`, {
       status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'False' }] },
     });

@@ -25,7 +25,7 @@ async function readStatus(url: string): Promise<z.infer<typeof statusSchema>> {
   return statusSchema.parse(await (await fetch(`${url}/api/status`)).json());
 }
 
-/** The namespace's label; null takes it off. */
+/** Sets the namespace's protect label. Null removes it. */
 function label({ api }: GuardedCluster, value: string | null): Promise<unknown> {
   const labels = { 'etcd-guard.io/protect': value };
   return api.admin.patch('/api/v1/namespaces/default', { metadata: { labels } });
@@ -54,7 +54,7 @@ describe('the status page of two replicas', () => {
       );
       const page = await (await fetch(url)).text();
       expect(page).toContain(`${leader.name} leads. 3 of 3 voters are healthy`);
-      // By what whoever holds the Lease has written.
+      // The count comes from the status that the Lease holder writes.
       await until('its standing is known', async () => (await readStatus(url)).counts['fine'] === 1);
     }
   });

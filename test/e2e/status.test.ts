@@ -67,7 +67,7 @@ async function waitForStatus(expected: Readonly<Record<string, unknown>>): Promi
   await until(`status ${JSON.stringify(expected)}`, matches, { timeoutMs: 15_000 });
 }
 
-/** The one that holds the Lease now, and the other. */
+/** Returns the replica that holds the Lease, and the other replica. */
 async function findHolder(): Promise<{ holds: GuardProcess; waits: GuardProcess }> {
   const alive = cluster.replicas.filter(({ process }) => process.running);
   const [holds] = await until('one replica holds the Lease', () => {
@@ -90,7 +90,7 @@ async function readPrinted(): Promise<string> {
   return (await execa(process.execPath, args, { reject: false })).stdout;
 }
 
-/** Of whichever replica keeps the status. */
+/** Merges the samples of both replicas, because either may be the one that writes the status. */
 async function readSamples(prefix: string): Promise<Readonly<Record<string, number>>> {
   const all = await Promise.all(cluster.replicas.map((one) => one.readSamples(prefix)));
   return Object.assign({}, ...all);
@@ -125,7 +125,7 @@ describe('the status of an EtcdGuard, with two replicas', () => {
       'LAST CHECK',
       'MODE',
     ]);
-    // All is well: there is no reason.
+    // The REASON column is empty for a healthy cluster.
     expect(line.trimEnd().split(/ +/)).toStrictEqual([
       'etcd',
       name,
@@ -233,7 +233,7 @@ describe('problems that the count of healthy voters does not show, or that waiti
   beforeEach(makeWhole);
 
   test('a learner that never starts is named by kubectl, status, the status page and a metric', async () => {
-    // Else the status is half a minute behind, twice.
+    // Reconcile every second. Otherwise the test would twice wait 30 s for the status.
     const annotations = {
       'etcd-guard.io/watch-until': new Date(Date.now() + 60_000).toISOString(),
     };
@@ -275,7 +275,7 @@ describe('problems that the count of healthy voters does not show, or that waiti
     expect(early.stderr).toContain(`\n  kubectl logs ${first.name} -c etcd -n default\n`);
     expect(early.stderr).not.toContain('member remove');
 
-    // Its data is lost, and minutes go by in which the kubelet starts it again and again.
+    // Simulate a member that has lost its data and has been crash-looping for minutes.
     await rm(first.dataDir, { recursive: true });
     const pod = await etcd.readPod(first.name);
     const { containerStatuses } = podSchema.parse(pod?.status);
@@ -305,7 +305,7 @@ describe('problems that the count of healthy voters does not show, or that waiti
 
 describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
   const policy = { unknown: 'AllowUntilSeen' };
-  /** With a port at which nothing listens. */
+  /** Settings with a port on which nothing listens. */
   let wrong: Readonly<Record<string, unknown>>;
 
   beforeAll(async () => {
@@ -377,7 +377,7 @@ describe('when replicas stop', () => {
 
   test('a graceful stop releases the Lease, and the other replica takes over the status', async () => {
     const { holds, waits } = await findHolder();
-    // Otherwise it could take the Lease before the test has seen it released.
+    // Pause the other replica, or it could take the Lease before the test has seen it released.
     waits.process.pause();
     await holds.process.stop();
     const released = await api.admin.get(LEASE);
@@ -394,7 +394,7 @@ describe('when replicas stop', () => {
 
   test('kubectl and the status command show how long ago the last check was', async () => {
     await Promise.all(cluster.replicas.map((replica) => replica.stop()));
-    // What the last look of ten minutes ago would have left.
+    // Write a status whose last check was more than ten minutes ago.
     const lastCheckTime = new Date(Date.now() - 11 * 60_000).toISOString();
     await api.admin.patch(`${GUARD}/status`, { status: { lastCheckTime, health: '2/3' } });
     expect(await readRow()).toMatch(/^etcd +etcd-\d +2\/3 +2 +1 +\S+ +11m +Enforce$/);

@@ -59,11 +59,11 @@ async function countDecisions(guard: GuardProcess): Promise<{ all: number; error
 
 interface Shape {
   readonly type: string;
-  /** Names of labels, of each kind of series that there is; of a histogram _bucket, _sum and _count are kinds. */
+  /** The label names of each kind of series. A histogram has three kinds: _bucket, _sum and _count. */
   readonly labels: readonly string[];
 }
 
-/** By the name of the metric. */
+/** Returns the shape of each metric, by name. */
 async function readShapes(guard: GuardProcess): Promise<ReadonlyMap<string, Shape>> {
   const text = await guard.readMetrics();
   const types = [...text.matchAll(/^# TYPE (etcdguard_\w+) (\w+)$/gm)];
@@ -126,7 +126,7 @@ describe('an earlier version running next to this one', () => {
     return statusSchema.parse((await readGuardObject()).status ?? {});
   }
 
-  /** A change that the keeper writes, and that ends as it began. */
+  /** Kills a follower and brings it back, and checks that the status shows both changes. */
   async function expectStatusKept(): Promise<void> {
     const [follower] = await etcd.etcd.listFollowers();
     const name = follower?.name ?? '';
@@ -137,14 +137,14 @@ describe('an earlier version running next to this one', () => {
     await until('3/3', async () => (await readStatus()).health === '3/3', { timeoutMs: 40_000 });
   }
 
-  /** That of the one pod that is reserved. */
+  /** Returns the pod's reservation. Throws if there is none. */
   async function readEntry(name: string): Promise<Entry> {
     const entry = Object.values(await etcd.readLedger()).find(({ pod }) => pod === name);
     if (entry === undefined) throw new Error(`${name} is not reserved`);
     return entry;
   }
 
-  // The first of all, as what it shows takes replicas that leave as slowly as the shipped ones.
+  // These tests come first, because they need replicas with the shipped shutdown delay.
   describe('a rolling replacement of two replicas', () => {
     afterAll(() => {
       cluster.shutdownDelay = 'short';
@@ -200,7 +200,7 @@ describe('an earlier version running next to this one', () => {
       });
       const entry = await readEntry(first.name);
       expect(getRefusal(await guards[reader].review(await buildReview(second)))).toMatch(quorumPattern(second));
-      // The API server may ask twice, and the second time somebody else: it is the same deletion.
+      // The API server may send a second review of the same deletion to another replica.
       expect(await guards[reader].review(await buildReview(first))).toMatchObject({
         allowed: true,
         auditAnnotations: { reason: 'Spared' },
@@ -233,7 +233,7 @@ describe('an earlier version running next to this one', () => {
       const guards = await startPair();
       const { leader } = await etcd.readRoles();
       const doomed = await cluster.startReplica(writer);
-      // A connection to every member, so that it is the hand-off that takes time.
+      // Connect to every member first, so that the next review spends its time on the hand-off.
       await doomed.review(evictionReview(leader.name, DRY));
       const answering = doomed.review(evictionReview(leader.name)).catch(() => 'killed');
       try {
@@ -253,7 +253,7 @@ describe('an earlier version running next to this one', () => {
         new RegExp(`^(${candidate.name} leads|Leadership of) etcd cluster default/etcd `),
       );
 
-      // As if the move had never been asked for, and 35 s had gone by.
+      // Pretend that MoveLeader was never sent, and that more than 35 s have passed.
       await etcd.etcd.moveLeader(leader.name);
       const [uid = ''] = Object.keys(await etcd.readLedger());
       const time = new Date(Date.now() - 36_000).toISOString();
@@ -272,7 +272,7 @@ describe('an earlier version running next to this one', () => {
 
   describe('metrics', () => {
     test('of both versions have the same names, types and labels, so dashboards and alerts keep working', async () => {
-      // Of some there are series only at the one that keeps the status: each keeps it in its turn.
+      // Only the replica that writes the status exports some of the metrics, so each version gets that role in turn.
       const [alone] = await cluster.run('old');
       if (alone === undefined) throw new Error('a replica is needed');
       await waitForKeeper(alone);
@@ -347,7 +347,7 @@ describe('an earlier version running next to this one', () => {
         await cluster.api.admin.patch(`${etcd.guardPath}/status`, { status: MARK });
         return (await readGuardObject()).status?.['promises'] !== undefined;
       });
-      // Which fields there are kubectl is told later.
+      // kubectl learns about the CRD's new fields with a delay.
       await until(
         'kubectl knows it',
         async () => {
@@ -367,7 +367,7 @@ describe('an earlier version running next to this one', () => {
         await cluster.add(to);
         await cluster.api.admin.patch(`${etcd.guardPath}/status`, { status: MARK });
         await expectStatusKept();
-        // What a version to come adds to an entry, of a pod that is there and so keeps it.
+        // Add a future version's fields to a reservation. Its pod exists, so the reservation stays.
         const { first } = await etcd.readRoles();
         await etcd.reserve(first.name, 1);
         const [uid = ''] = Object.keys(await etcd.readLedger());
@@ -389,7 +389,7 @@ describe('an earlier version running next to this one', () => {
         await waitForKeeper(next.guard);
         const { spec: holds } = await cluster.api.admin.get(LEASE);
         expect(leaseSchema.parse(holds).holderIdentity).not.toBe(leaseSchema.parse(held).holderIdentity);
-        // Every write of the next one rests on what the last one left.
+        // The new Lease holder continues from the status that the previous one wrote.
         await next.guard.review(await buildReview(first, DRY));
         await until('it has looked', async () => {
           const seen = await next.guard.readSamples('etcdguard_cluster_has_leader{');
@@ -438,7 +438,7 @@ describe('an earlier version running next to this one', () => {
         const said = getRefusal(await guard.review(await buildReview(member)));
         expect(said).toContain('policy.quorum');
       }
-      // Without that value it is as it was.
+      // Once the unknown value is removed, the EtcdGuard works as before.
       await cluster.api.admin.patch(etcd.guardPath, { spec: { policy: { quorum: null } } });
       expect(await guard.review(await buildReview(first))).toMatchObject({ allowed: true });
       expect(guard.process.running).toBe(true);
@@ -446,7 +446,7 @@ describe('an earlier version running next to this one', () => {
   });
 });
 
-/** In the words of either version. */
+/** Matches the quorum denial of either version. */
 function quorumPattern({ name }: EtcdMember): RegExp {
   return new RegExp(`(${name} is needed by|Without ${name},) etcd cluster default/etcd`);
 }

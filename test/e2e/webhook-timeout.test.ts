@@ -13,7 +13,7 @@ import { until } from '../harness/processes/until.ts';
 import { decodeReview } from '../webhook/admission/decode-review.ts';
 import { startWebhook } from '../webhook/server/client.ts';
 
-/** Refuses at the last moment that it is given. */
+/** Denies the request just before the review's deadline. */
 const refuseAtLast: ReviewHandler = async (review, { timeoutMs, arrivedAtMs }) => {
   const decoded = decodeReview(review);
   if (decoded.kind !== 'request') return buildMalformedReply('not a request');
@@ -50,7 +50,7 @@ describe('an answer that comes at the last moment', () => {
       kind: 'Eviction',
       metadata: { name: 'etcd-0', namespace: 'default' },
     };
-    // The first reviews have all the time that the webhook is configured with.
+    // These first reviews get the webhook's full timeout.
     await until('the webhook is asked', async () => (await getRefusal('')).includes('last moment'), {
       timeoutMs: 60_000,
     });
@@ -61,14 +61,14 @@ describe('an answer that comes at the last moment', () => {
     await webhook.close();
   });
 
-  /** An eviction: it is reviewed once, while some versions have a deletion reviewed twice. */
+  /** Uses an eviction, because some API server versions review a DELETE twice. */
   async function getRefusal(query: string): Promise<string> {
     const path = `/api/v1/namespaces/default/pods/etcd-0/eviction?dryRun=All${query}`;
     return api.admin.requestText('POST', path, eviction).catch(String);
   }
 
-  // The API server asks with 4s, and waits for 3.5 s less what it has used itself. A webhook that took the 4 s
-  // for exact would answer after 3.6 s.
+  // The API server sends `timeout=4s`, but waits only for what is left of 3.5 s. A webhook that relied on the 4 s would
+  // answer too late, after 3.6 s.
   test("reaches a caller whose timeout is shorter than the webhook's", async () => {
     expect(await getRefusal('&timeout=3500ms')).toContain('at the last moment');
   });

@@ -103,7 +103,7 @@ describe('behind a real API server', () => {
     logged = guard.log.length;
   });
 
-  /** Every member's pod is there and runs, and the cluster is healthy. */
+  /** Restores each member's pod, and waits until the cluster is healthy. */
   async function makeWhole(): Promise<void> {
     const kept = await api.admin.list(PODS);
     for (const { metadata } of kept) {
@@ -132,7 +132,7 @@ describe('behind a real API server', () => {
     await waitUntilGone(api, `${PODS}/${name}`);
   }
 
-  /** As a controller would: the pod again, and wait until its member is a healthy voter. */
+  /** Recreates the pod as a controller would, and waits until its member is a healthy voter. */
   async function bringBack(name: string): Promise<void> {
     await api.apply(buildPod(etcd.member(name)));
     await waitUntilReady(api, `${PODS}/${name}`);
@@ -147,7 +147,7 @@ describe('behind a real API server', () => {
     });
   }
 
-  /** With an empty ledger, and in a fresh process, so that its metrics begin at zero. */
+  /** Starts a new process, which has no reservations and whose metrics begin at zero. */
   async function restartGuard(options: GuardOptions = {}): Promise<void> {
     await guard.stop();
     guard = await startGuardWith(options);
@@ -157,7 +157,7 @@ describe('behind a real API server', () => {
 
   async function registerWebhook(): Promise<void> {
     await api.apply(webhookConfiguration(port, guard.ca));
-    // The API server follows its configurations with a delay: once a refusal comes, it is in force.
+    // The API server applies webhook configurations with a delay. The first denial shows that this one is active.
     const leader = await etcd.waitForLeader();
     await until('the webhook is in force', async () => {
       const probe = await remove(leader.name, '--dry-run=server');
@@ -173,7 +173,7 @@ describe('behind a real API server', () => {
     return api.kubectl('drain', getNode(member.name), '--force', '--ignore-daemonsets', ...args);
   }
 
-  /** What a metric counted meanwhile: the same process may have served earlier tests. */
+  /** Returns how much a metric grew during an action. The same process may have served earlier tests. */
   async function countDuring(
     metric: string,
     meanwhile: () => Promise<void>,
@@ -387,14 +387,14 @@ describe('behind a real API server', () => {
         'etcdguard_handoffs_total{guard="etcd",namespace="default",outcome="failed"}': 0,
         'etcdguard_handoffs_total{guard="etcd",namespace="default",outcome="refused"}': 0,
       });
-      // Asked to go by itself, etcd would have handed over too: the guard did so before.
+      // etcd also transfers leadership on SIGTERM, so check that etcd-guard did it first.
       await expect
         .poll(() => readDecisions().filter(({ handOff }) => handOff !== undefined), POLL)
         .toStrictEqual([{ user: 'kubernetes-admin', pod: leader.name, reason: 'Spared', handOff: 'moved' }]);
     });
 
-    // Not with `kubectl drain --dry-run=server`, which some versions refuse ("doesn't support
-    // dry-run"), but as it asks: only deleteOptions say so.
+    // Sets dryRun only in deleteOptions, as `kubectl drain --dry-run=server` does. Some versions reject that command
+    // itself ("doesn't support dry-run").
     test('in a dry run neither moves leadership nor reserves anything', async () => {
       const { leader, first } = await readRoles();
       await evict(leader.name, { dryRun: ['All'] });
@@ -537,7 +537,7 @@ describe('behind a real API server', () => {
     await prometheus.stop();
   });
 
-  /** What the guard's log says of this test's real requests. */
+  /** Returns the logged decisions of this test, without dry runs. */
   function readDecisions(): readonly Readonly<Record<string, unknown>>[] {
     return guard.log
       .slice(logged)
@@ -559,7 +559,7 @@ function buildPod(member: EtcdMember): Record<string, unknown> {
   return etcdPod(member, { nodeName: getNode(member.name) });
 }
 
-/** To look at pods, delete and evict them, and nothing else. */
+/** Returns RBAC objects that let the user only read, delete and evict pods. */
 function grantOnPods(user: string): readonly unknown[] {
   const rbac = 'rbac.authorization.k8s.io';
   const metadata = { name: user, namespace: 'default' };
