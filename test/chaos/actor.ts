@@ -22,7 +22,7 @@ export interface ActorContext {
   readonly name: string;
   readonly client: KubeClient;
   readonly pods: Pods;
-  /** `policy/VERSION` of an Eviction. */
+  /** The apiVersion of Evictions, such as `policy/v1`. */
   readonly policy: string;
   readonly history: History;
   readonly dice: Dice;
@@ -40,7 +40,7 @@ export class Actor {
     this.#context = context;
   }
 
-  /** Goes on until the signal. */
+  /** Sends random requests until the signal aborts. */
   async act(over: AbortSignal): Promise<void> {
     const { dice, pods, leader, shouldHold } = this.#context;
     while (!over.aborted) {
@@ -52,7 +52,7 @@ export class Actor {
       const leading = wantsLeader ? names.find((name) => name === leader()) : undefined;
       const pod = leading ?? names[anyone % Math.max(1, names.length)];
       if (pod === undefined || over.aborted || shouldHold()) continue;
-      // It would not be reviewed.
+      // A request for a terminating pod would not be reviewed.
       if (!pods.isTerminating(pod)) await this.do(deed, pod);
     }
   }

@@ -3,12 +3,12 @@ import { check, type PromiseName } from './check.ts';
 import type { Event, EventOf, Untimed } from './history.ts';
 
 const MEMBERS = ['etcd-0', 'etcd-1', 'etcd-2'];
-/** When everything has run for a while. */
+/** A time long after everything has started. */
 const LATER = 100_000;
 
 type Line = readonly [t: number, event: Untimed];
 
-/** Three members that run and take etcd-0 for their leader, and two replicas, since the moment 0. */
+/** Returns a history in which three members and two replicas run from time 0, and etcd-0 leads. */
 function healthyHistory(): readonly Line[] {
   return [
     [0, { kind: 'voters', sets: [MEMBERS] }],
@@ -42,7 +42,7 @@ function review(pod: string, t: number, more: Partial<EventOf<'review'>> = {}): 
   return [t, event];
 }
 
-/** The pod goes, and another one of its name runs its member again. */
+/** Returns the events in which a pod is deleted, and its replacement restarts the member. */
 function replacement(pod: string, from: number): readonly Line[] {
   const uid = `${pod}-1`;
   return [
@@ -54,7 +54,7 @@ function replacement(pod: string, from: number): readonly Line[] {
   ];
 }
 
-/** The DELETE of its claim. */
+/** Returns the review of a DELETE of the pod's PVC. */
 function slip(pod: string, t: number, more: Partial<EventOf<'review'>> = {}): Line {
   const claim = { operation: 'claim', uid: `claim-${pod}`, reason: 'NothingToLose' } as const;
   return review(pod, t, { ...claim, ...more });

@@ -20,13 +20,9 @@ export interface Violation {
   readonly what: string;
 }
 
-/** The result of checking a history. */
 export interface Findings {
   readonly violations: readonly Violation[];
-  /**
-   * Allows of a pod that was the confirmed leader, but had not been all through the review: it was
-   * elected, or confirmed, after the guard had begun to ask.
-   */
+  /** How often the leader's removal was allowed because it was elected or confirmed only after the review had begun. */
   readonly electedMeanwhile: number;
   /** Reviews that were not answered because their replica was killed or paused meanwhile. */
   readonly unansweredByFault: number;
@@ -38,7 +34,7 @@ const MARGIN_MS = 50;
 const REQUEST_MS = 60_000;
 /** On a busy machine, etcd-guard treats a member as silent after this time even if it is healthy. */
 const SILENT_MS = 2_000;
-/** How long an entry lives. */
+/** How long a reservation lasts. */
 const AGAIN_MS = 120_000;
 /** These reasons remove no voter: the pod is already terminating, or its member has no vote. */
 const HARMLESS: ReadonlySet<string> = new Set([
@@ -65,7 +61,7 @@ interface Permit {
   /** The latest time at which its request ended, and whether the request was refused after all. */
   readonly endsAt: number;
   readonly refused: boolean;
-  /** An eviction takes whichever pod has the name when it is carried out. */
+  /** True for an eviction, which deletes whichever pod has the name at that time. */
   readonly byName: boolean;
 }
 
@@ -125,7 +121,7 @@ class Check {
     }
     if (HARMLESS.has(review.reason)) return;
     this.#checkLeader(review);
-    // A pod that is allowed again under an entry gets the reason of the first time.
+    // A repeated request that is allowed under an existing reservation gets the first request's reason.
     const again = this.#permits.some(({ uid, t }) => uid === review.uid && review.t - t < AGAIN_MS);
     if (DEAD.has(review.reason) && !(again && this.#wasHealthy(review))) this.#checkDead(review);
     else this.#checkQuorum(review);

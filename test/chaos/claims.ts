@@ -16,18 +16,18 @@ export class Claims {
     this.#history = history;
   }
 
-  /** Whether the member has a claim with a volume that stays. One that is missing is made. */
+  /** True if the member's PVC is bound and not being deleted. Creates the PVC if it is missing. */
   async has(member: string): Promise<boolean> {
     const found = this.#current.get(getClaimName(member));
     if (found !== undefined) {
       return found.metadata.deletionTimestamp === undefined && found.status?.['phase'] === 'Bound';
     }
-    // It is there already, or the API server is away: the next turn tries again.
+    // The PVC already exists, or the API server is unreachable. The next call tries again.
     await this.#api.admin.create(CLAIMS, claim(getClaimName(member))).catch(() => undefined);
     return false;
   }
 
-  /** Of these members, those that lose their data with the next end of their pods. */
+  /** Returns the members whose PVC is Terminating. They lose their data when their pod ends. */
   async listLosingData(members: readonly string[]): Promise<readonly string[]> {
     const all = await this.#api.admin.list(CLAIMS);
     const going = all.filter(({ metadata }) => metadata.deletionTimestamp !== undefined);
@@ -35,7 +35,7 @@ export class Claims {
     return members.filter((member) => names.has(getClaimName(member)));
   }
 
-  /** Binds and records them until the signal. */
+  /** Binds PVCs and records their changes until the signal aborts. */
   async watch(signal: AbortSignal): Promise<void> {
     const handlers = {
       synced: (claims: readonly KubeObject[]): void => {

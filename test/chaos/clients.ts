@@ -15,7 +15,7 @@ function connectTo(address: Member['address']): Etcd3 {
   return new Etcd3(buildClientOptions({ address, serverName: null }, null));
 }
 
-/** Clients of etcd, one connection a member. */
+/** etcd clients, with one connection per member. */
 export class EtcdClients {
   readonly #clients = new Map<string, Etcd3>();
 
@@ -98,7 +98,7 @@ export async function write(
       await clients.put(member, key, value);
       history.add({ kind: 'write', key, value });
     } catch {
-      // Whether it was carried out is not known, so the key is not used again.
+      // The write may or may not have been applied, so its key is not reused.
       member = dice.pick(listMembers());
     }
     await pause(dice.pickBetween(0, 2 * BETWEEN_WRITES_MS));

@@ -1,6 +1,6 @@
 import { randomNumbers } from '../fakes/random-numbers.ts';
 
-/** Choices that follow from a seed alone. */
+/** Random choices that depend only on a seed. */
 export class Dice {
   readonly #next: () => number;
 

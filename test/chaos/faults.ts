@@ -109,7 +109,7 @@ export class Faults {
     }
   }
 
-  /** As kubectl delete pvc, of one or of all. */
+  /** Deletes one PVC or all of them, like `kubectl delete pvc`. */
   async #deleteClaims({ first, count }: Extract<Fault, { kind: 'claims' }>): Promise<Undo> {
     const { members, careless } = this.#victims;
     const inTurn = [...members.slice(first), ...members.slice(0, first)];
@@ -184,7 +184,7 @@ export class Faults {
     };
   }
 
-  /** Without a drain before it: the pod's status stays as it was, and the Node is not Ready for as long. */
+  /** Reboots the member's node without a drain. Meanwhile the Node is not Ready, and the pod's status is unchanged. */
   async #reboot(member: Member): Promise<Undo> {
     const { pods } = this.#victims;
     member.held = true;
@@ -196,7 +196,7 @@ export class Faults {
     };
   }
 
-  /** As a disk or a processor that stalls again and again. */
+  /** Simulates a disk or processor that stalls repeatedly. */
   #stutter(member: Member, over: Promise<void>): Undo {
     const [stopped, running] = STUTTER_MS;
     this.#recordLink(member, 'slowed');
@@ -238,7 +238,7 @@ export class Faults {
     this.#victims.history.add({ kind: 'link', member: member.name, state });
   }
 
-  /** As if its space had run out: no writes until somebody disarms it. */
+  /** Raises a NOSPACE alarm. etcd rejects writes until it is disarmed. */
   async #raiseAlarm(member: Member): Promise<Undo> {
     // Set before the call: an alarm may be raised even if the call times out.
     this.#alarmed = true;

@@ -62,7 +62,7 @@ function describeUnanswered(reviews: readonly Review[]): string {
   return `${filterBy('failed')}, and ${filterBy('abandoned')} that the API server hung up on`;
 }
 
-/** Milliseconds, the shortest first. */
+/** Returns the reviews' durations in milliseconds, shortest first. */
 function listTimes(reviews: readonly Review[]): readonly number[] {
   return reviews.map(({ t, from }) => t - from).toSorted((a, b) => a - b);
 }
@@ -76,7 +76,7 @@ function countElections(beliefs: readonly EventOf<'belief'>[]): number {
   return new Set(beliefs.flatMap(({ leader, term }) => (leader === null ? [] : [term]))).size;
 }
 
-/** Each with its number, the most frequent first. */
+/** Formats each name with its count, most frequent first. */
 export function formatCounts(names: readonly string[]): string {
   const counts = new Map<string, number>();
   for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);

@@ -84,7 +84,7 @@ export class Front {
     const names = ['127.0.0.1', 'localhost'];
     const { cert, key } = await authority.issue({ commonName: 'front', names });
     const port = await findFreePort();
-    // Node's own 5 s would close connections that the API server still counts on.
+    // Node's default of 5 s would close connections that the API server is about to reuse.
     const server = createServer({ cert, key, keepAliveTimeout: 120_000 });
     server.listen(port, '127.0.0.1');
     await once(server, 'listening');

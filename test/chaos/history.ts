@@ -5,8 +5,8 @@ import { BREAKAGES } from './options.ts';
 const t = z.number();
 
 /**
- * What happened, one JSON line each. `t` is milliseconds since the epoch; lines need not be in its
- * order, as members' own logs are read a little later than they are written.
+ * The events of a run, one JSON line each. `t` is milliseconds since the epoch. Lines may be out of order, because the
+ * members' logs are read with a delay.
  */
 const eventSchema = z.discriminatedUnion('kind', [
   z.object({
@@ -25,7 +25,7 @@ const eventSchema = z.discriminatedUnion('kind', [
   z.object({ t, kind: z.literal('fault'), what: z.looseObject({ kind: z.string() }) }),
   z.object({ t, kind: z.literal('healed'), what: z.looseObject({ kind: z.string() }) }),
   z.object({ t, kind: z.literal('trouble'), message: z.string() }),
-  /** The sets of voters that there may be from now on: two while the membership changes. */
+  /** The possible sets of voters from now on. There are two during a membership change. */
   z.object({ t, kind: z.literal('voters'), sets: z.array(z.array(z.string())) }),
   /** `ending`: it was told to stop, and no longer answers. */
   z.object({
@@ -72,7 +72,7 @@ const eventSchema = z.discriminatedUnion('kind', [
     skewMs: z.number().optional(),
   }),
   z.object({ t, kind: z.literal('apiserver'), state: z.enum(['paused', 'resumed']) }),
-  /** From when it reached the guard to when its answer left. */
+  /** A review. `from` is when it reached etcd-guard, and `t` is when the answer left. */
   z.object({
     t,
     kind: z.literal('review'),
@@ -91,7 +91,7 @@ const eventSchema = z.discriminatedUnion('kind', [
     reason: z.string(),
     message: z.string(),
   }),
-  /** What an actor asked the API server for, and its HTTP code; 0: no answer. */
+  /** An actor's request to the API server. Its HTTP code is 0 if there was no response. */
   z.object({
     t,
     kind: z.literal('request'),
@@ -127,7 +127,6 @@ export type Event = z.infer<typeof eventSchema>;
 export type EventOf<K extends Event['kind']> = Extract<Event, { kind: K }>;
 export type Review = EventOf<'review'>;
 
-/** An event without its time. */
 export type Untimed = WithoutTime<Event>;
 
 /** Records events in a file, and in memory for the checks during the run. */

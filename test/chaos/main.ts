@@ -104,7 +104,7 @@ async function main(): Promise<number> {
   }
 }
 
-/** Everything that it has started ends with it; networks and disks go with their last process. */
+/** Child processes end with this process, and networks and disks disappear with their last process. */
 function waitForInterrupt(): Promise<number> {
   return new Promise((resolve) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {

@@ -9,7 +9,7 @@ import { parseBelief, Tail } from './raft-log.ts';
 
 const CLIENT_PORT = 2379;
 const PEER_PORT = 2380;
-/** As a kubelet: a container that ended is started again, sooner than a real one would. */
+/** The delay before an exited container is restarted. A real kubelet waits longer. */
 const RESTART_MS = 700;
 
 export interface MemberInit {
@@ -36,7 +36,7 @@ export class Member {
   readonly #names: Map<string, string>;
   readonly #tails = new Set<Tail>();
   #process: ManagedProcess | undefined;
-  /** The pod that it runs for. */
+  /** The uid of the member's current pod. */
   #owner: string | undefined;
   #starts = 0;
   #over = false;
@@ -94,7 +94,7 @@ export class Member {
     });
   }
 
-  /** Ends with its pod; another pod's container is left alone. */
+  /** Stops the container, but only if it belongs to the pod with this uid. */
   stopFor(uid: string, graceMs: number): Promise<void> {
     return this.#enqueue(async () => {
       if (this.#owner !== uid) return;
@@ -114,12 +114,12 @@ export class Member {
     });
   }
 
-  /** SIGKILL; it stays down while it is held. */
+  /** Sends SIGKILL. The member stays down while `held` is set. */
   async kill(): Promise<void> {
     await this.#process?.kill();
   }
 
-  /** SIGTERM, as a container that a probe restarts. */
+  /** Sends SIGTERM, as a kubelet does after a failed liveness probe. */
   async restart(): Promise<void> {
     await this.#stop();
   }

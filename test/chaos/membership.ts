@@ -10,7 +10,7 @@ const WITHIN_MS = { add: 25_000, promote: 20_000, remove: 60_000 } as const;
 
 type VoterSets = readonly (readonly string[])[];
 
-/** Changes who is a member of the cluster, as somebody who scales it or replaces members. */
+/** Changes etcd's member list, like an administrator who scales the cluster or replaces members. */
 export class Membership {
   readonly #members: readonly Member[];
   readonly #history: History;
@@ -19,7 +19,7 @@ export class Membership {
   readonly #spare: (number: number) => Promise<Member | undefined>;
   /** The members in etcd's member list. */
   #listed: readonly Member[] = [];
-  /** The sets of voters that there may be: several while they change. */
+  /** The possible sets of voters. There are several during a membership change. */
   #voters: VoterSets;
   #grown = 0;
   #adding = 0;
@@ -44,8 +44,8 @@ export class Membership {
   }
 
   /**
-   * Whether a member is just being added. Until every voter has been connected to all others for 5 s
-   * without a break, etcd refuses that: no member may be restarted meanwhile.
+   * True while a member is being added. No member may restart then, because etcd rejects the addition until all voters
+   * have been connected for 5 s.
    */
   get adding(): boolean {
     return this.#adding > 0;
@@ -77,8 +77,8 @@ export class Membership {
   }
 
   /**
-   * Removes the member and adds it again, as the start scripts of charts do for an empty directory. Under its old id it
-   * could lose what it had voted for.
+   * Removes the member and adds it again, as charts' start scripts do for an empty directory. An empty member must not
+   * keep its id, because it has forgotten its votes.
    */
   async replace(member: Member): Promise<void> {
     await member.wipe();
@@ -86,7 +86,7 @@ export class Membership {
     await this.#change(withVoter(member), () => this.#add(member, WITHIN_MS.remove));
   }
 
-  /** Through etcd's own call: filling its quota would take minutes. */
+  /** Raises NOSPACE through etcd's API, because filling the quota would take minutes. */
   async raiseNoSpace(member: Member): Promise<void> {
     const { id } = member;
     if (id === undefined) throw new Error(`${member.name} has no id yet`);
@@ -116,7 +116,7 @@ export class Membership {
       try {
         await this.#ctl('member', 'promote', id);
       } catch (error) {
-        // An earlier try may have been carried out without an answer.
+        // An earlier attempt may have succeeded although its response was lost.
         if (!/can only promote a learner/.test(String(error))) throw error;
       }
       return true;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { ManagedProcess } from '../harness/processes/managed-process.ts';
 import type { CutFrom } from './schedule.ts';
 
-/** A network and a disk for each member, or none: loopback addresses and plain directories. */
+/** Gives each member its own network and disk. Without namespaces, it uses loopback addresses and directories. */
 export interface Network {
   readonly namespaces: boolean;
   /** Adds a place for one more member. */

@@ -1,10 +1,9 @@
 import { parseArgs } from 'node:util';
 import { DATA_FAULTS, OUTAGE_FAULTS } from './data/history.ts';
 
-/** What may be broken on purpose, to see that it is noticed. */
+/** Defects that a run can inject on purpose, to prove that the checks find them. */
 export const BREAKAGES = ['allow-all', 'deny-all', 'slow', 'forget'] as const;
 
-/** One of `BREAKAGES`. */
 export type Breakage = (typeof BREAKAGES)[number];
 
 /** `quorum` disturbs members, network and processes; the others are in folders of their names. */
@@ -19,7 +18,6 @@ const MISPLACED: Readonly<Record<Setting, readonly string[]>> = {
   outage: QUORUM_ONLY,
 };
 
-/** The options of a run. */
 export interface RunOptions {
   readonly command: 'run';
   readonly setting: Setting;
@@ -30,19 +28,18 @@ export interface RunOptions {
   readonly actors: number;
   /** null: a new file in the directory for temporary files. */
   readonly history: string | null;
-  /** main.js of a build; null: the sources are built. */
+  /** The path of a built main.js. With null, the sources are built. */
   readonly program: string | null;
   /** A git revision whose program is built and run instead. */
   readonly revision: string | null;
-  /** Only these kinds of episode, each at least once; null: all kinds. */
+  /** Limits the run to these faults, and requires each at least once. Null selects all faults. */
   readonly faults: readonly string[] | null;
   readonly withoutGuard: boolean;
   readonly broken: Breakage | null;
-  /** No namespaces, even where they are allowed. */
+  /** If true, Linux namespaces are not used even if they are available. */
   readonly plain: boolean;
 }
 
-/** What the command line asked for. */
 export type Options =
   | RunOptions
   | { readonly command: 'check'; readonly setting: Setting; readonly file: string }
@@ -97,7 +94,7 @@ const OPTIONS = {
 };
 type Values = Readonly<Partial<Record<keyof typeof OPTIONS, string> & Record<'plain' | 'without-guard', boolean>>>;
 
-/** null: the arguments are wrong, or help was asked for. */
+/** Returns null for invalid arguments or a request for help. */
 export function parseOptions(args: readonly string[], freshSeed: () => number): Options | null {
   try {
     return parseArguments(args, freshSeed);

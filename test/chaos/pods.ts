@@ -45,7 +45,7 @@ export class Pods {
     const { signal } = this.#over;
     const run = replace ? onClaims({ api: this.#api, replace, start, signal }) : start;
     if (replace) this.#onClaims.add(member.name);
-    // One that was deleted by force may still be starting.
+    // Start pods one at a time, because a force-deleted pod may still be starting.
     let last: Promise<unknown> = Promise.resolve();
     const kubelet = await startKubelet({
       api: this.#api,
@@ -66,7 +66,7 @@ export class Pods {
     this.#work.push(this.#remove(name));
   }
 
-  /** As the API server last showed it. */
+  /** Returns the pod as the watch last reported it. */
   find(name: string): KubeObject | undefined {
     return this.#current.get(name);
   }
@@ -116,7 +116,7 @@ export class Pods {
     try {
       await this.#api.admin.patch(`${this.getPath(name)}/status`, { metadata: { uid }, status });
     } catch (error) {
-      // It has been deleted meanwhile, or another one has its name.
+      // The pod is gone, or a new pod has its name.
       if (!(error instanceof KubeError)) throw error;
     }
   }
@@ -196,7 +196,7 @@ export class Pods {
       try {
         if (!this.isTerminating(name)) await this.#api.admin.delete(this.getPath(name));
       } catch {
-        // Refused, or the API server is away.
+        // The request was denied, or the API server is unreachable.
       }
       await delay(CREATE_EVERY_MS, undefined, { signal }).catch(() => {});
     }
@@ -211,7 +211,7 @@ export class Pods {
       });
       await this.#api.admin.create(PODS, pod);
     } catch {
-      // It is there already, or the API server is away: the next turn tries again.
+      // The pod already exists, or the API server is unreachable. The next iteration tries again.
     }
   }
 }

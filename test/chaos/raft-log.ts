@@ -15,7 +15,7 @@ const lineSchema = z.looseObject({ ts: z.string(), msg: z.string() });
 const RAFT_MESSAGE =
   /^raft\.node: (?<id>[0-9a-f]+) (?:(?<verb>elected|changed|lost) leader) (?:from [0-9a-f]+ to )?(?<leader>[0-9a-f]+) at term (?<term>\d+)$/;
 
-/** What a line of etcd's log (`--logger=zap`) says about leadership; undefined: nothing. */
+/** Parses a change of leader from a line of etcd's log (`--logger=zap`). Returns undefined for other lines. */
 export function parseBelief(line: string): Belief | undefined {
   if (!line.includes('raft.node: ')) return undefined;
   const { ts, msg } = lineSchema.parse(JSON.parse(line));

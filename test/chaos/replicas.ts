@@ -68,7 +68,7 @@ export class Replicas {
     this.#history.add({ kind: 'replica', replica, state: 'resumed' });
   }
 
-  /** The end of what each has logged, for when something went wrong. */
+  /** The end of each replica's log, for diagnosis. */
   get logs(): readonly string[] {
     return this.#all.map((one) => one?.process.output ?? '');
   }

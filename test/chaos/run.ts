@@ -17,7 +17,6 @@ const CHECK_MS = 15_000;
 /** The identities of the actors: users, and a controller that gets hand-offs. */
 const IDENTITIES = ['alice', 'bob', 'system:serviceaccount:kube-system:statefulset-controller'];
 
-/** One run from start to end. */
 export class Run {
   readonly #options: RunOptions;
   readonly #history: History;
@@ -36,7 +35,7 @@ export class Run {
     return this.#world?.replicas.logs ?? [];
   }
 
-  /** Until the time is up, something was broken, or it is interrupted. */
+  /** Runs until the time is up, a promise is broken, or the run is interrupted. */
   async run(): Promise<void> {
     const { members, broken, seed, seconds, actors, program, plain } = this.#options;
     this.#say(`seed ${seed}: starting an API server, two guards and ${members} members`);
@@ -138,7 +137,7 @@ export class Run {
     );
   }
 
-  /** Acknowledged writes that are lost, as a broken cluster would lose them. */
+  /** Deletes acknowledged writes, to simulate data loss. */
   async #forget(world: World): Promise<void> {
     const [member] = world.members;
     if (member !== undefined) await world.clients.forget(member, 'chaos/writer-1/0000000');

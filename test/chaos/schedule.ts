@@ -19,9 +19,9 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
   | { readonly kind: 'killGuard' | 'pauseGuard'; readonly replica: number }
   | { readonly kind: 'skewGuard'; readonly replica: number; readonly skewMs: number }
   | { readonly kind: 'pauseApi' }
-  /** So many claims are deleted in a row, of members from `first` on. */
+  /** Deletes the PVCs of `count` members in a row, starting with member `first`. */
   | { readonly kind: 'claims'; readonly first: number; readonly count: number }
-  /** A member more: a learner for the first third, then a voter, removed at the end. */
+  /** Adds a member. It is a learner for a third of the time, then a voter, and is removed at the end. */
   | { readonly kind: 'grow' }
 );
 
@@ -29,7 +29,6 @@ export type FaultKind = Fault['kind'];
 /** PVC deletions are scheduled separately: they may overlap any other fault. */
 type Drawn = Exclude<FaultKind, 'claims'>;
 
-/** The parameters of a round. */
 export interface Round {
   readonly seed: number;
   readonly number: number;
@@ -61,7 +60,7 @@ const WEIGHTS: Readonly<Record<Drawn, number>> = {
   grow: 8,
 };
 const NEED_NAMESPACES: readonly FaultKind[] = ['cut', 'slow', 'loss', 'disk'];
-/** Milliseconds; the shortest and the longest. */
+/** The shortest and the longest duration of each fault, in milliseconds. */
 const LENGTHS: Readonly<Partial<Record<Drawn, readonly [number, number]>>> = {
   move: [0, 0],
   restart: [0, 0],
@@ -87,7 +86,7 @@ export function buildSchedule(round: Round): readonly Fault[] {
   return [...faults, ...buildSlips(round)].toSorted((a, b) => a.atMs - b.atMs);
 }
 
-/** One claim or all. */
+/** Schedules a round's PVC deletions. Each deletes one PVC or all of them. */
 function buildSlips({ seed, number, members, lengthMs }: Round): readonly Fault[] {
   const dice = Dice.for(seed, `claims ${number}`);
   const slips: Fault[] = [];
@@ -140,7 +139,7 @@ export function getLane(fault: Fault): string {
   return fault.kind;
 }
 
-/** Most of the time a quorum is left alone; now and then it is not. */
+/** True if the fault can join the earlier ones. It must leave a quorum, unless `mayLoseQuorum` is set. */
 function fits(
   fault: Fault,
   earlier: readonly Fault[],

@@ -43,7 +43,7 @@ export class Timeline {
     }
   }
 
-  /** All sets of voters that there may have been in this time. */
+  /** Returns all sets of voters that were possible between `from` and `to`. */
   listVotersWithin(from: number, to: number): readonly (readonly string[])[] {
     return sliceByTime(this.#voters, from, to).flatMap(({ sets }) => sets);
   }
@@ -59,7 +59,7 @@ export class Timeline {
     return states.length > 0 && states.every((state) => isUseful(state) && !state.slowed && !state.ending);
   }
 
-  /** Whether a process that was started after this moment has known a leader by then. */
+  /** True if the member was restarted after `since`, and knew a leader no later than `by`. */
   isBack(member: string, since: number, by: number): boolean {
     const before = this.#listStates(member, since, since)[0] ?? UNKNOWN;
     return this.#listStates(member, since, by).some((state) => state.starts > before.starts && isUseful(state));
@@ -110,7 +110,7 @@ export class Timeline {
   }
 }
 
-/** By time; what happened at the same time stays in the order in which it was recorded. */
+/** Events with the same time keep the order in which they were recorded. */
 export function sortByTime(events: readonly Event[]): readonly Event[] {
   return events.toSorted((a, b) => a.t - b.t);
 }

@@ -31,9 +31,9 @@ export interface WorldOptions {
   readonly members: number;
   readonly broken: Breakage | null;
   readonly history: History;
-  /** main.js of a build; null: the sources are built. */
+  /** The path of a built main.js. With null, the sources are built. */
   readonly program: string | null;
-  /** No namespaces, even where they are allowed. */
+  /** If true, Linux namespaces are not used even if they are available. */
   readonly plain: boolean;
 }
 
@@ -48,7 +48,7 @@ export class World {
   readonly clients: EtcdClients;
   readonly membership: Membership;
   readonly namespaces: boolean;
-  /** `policy/VERSION` of an Eviction. */
+  /** The apiVersion of Evictions, such as `policy/v1`. */
   readonly policy: string;
   readonly #everyMember: Member[];
   readonly #over = new AbortController();
@@ -241,7 +241,6 @@ interface Parts {
   readonly removals: readonly (() => Promise<void>)[];
 }
 
-/** The version of etcd, as it tells it. */
 export async function readEtcdVersion(): Promise<string> {
   const { stdout } = await execa(requireBinary('etcd'), ['--version']);
   return /etcd Version: (\S+)/.exec(stdout)?.[1] ?? stdout;

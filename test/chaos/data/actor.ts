@@ -79,7 +79,7 @@ async function perform(action: keyof typeof ACTIONS, requests: Requests, dice: D
     case 'evict':
       return requests.evict(pod);
     case 'scale':
-      // Never to 0, which is a slip: a guard without deletion protection lets the data go then.
+      // Never scale to 0: without deletion protection, etcd-guard then allows the data to be deleted.
       return requests.scale(dice.pickBetween(1, PODS.length));
   }
 }

@@ -15,7 +15,7 @@ export type FailureRule = (url: string) => number | null;
 
 /** Stands between the guard and the API server, and answers requests late or with errors when told to. */
 export class ApiProxy {
-  /** The guard's kubeconfig, which leads here. */
+  /** A kubeconfig that points etcd-guard at this proxy. */
   readonly kubeconfig: string;
   /** How many requests it has answered with an error. */
   failures = 0;
@@ -65,7 +65,7 @@ export class ApiProxy {
     return new ApiProxy(kubeconfig, server, { url: api.server, agent });
   }
 
-  /** Applies the rule from now on. Open watches are cut, so that they meet it too. */
+  /** Applies the rule from now on. Closes open watches, so that the rule applies when they reconnect. */
   fail(rule: FailureRule): void {
     this.#rule = rule;
     for (const watch of this.#watches) watch.destroy();

@@ -70,7 +70,7 @@ export function parseAuditLine(line: string): EventOf<'request'>[] {
 }
 
 function getOutcome({ responseStatus, annotations }: z.infer<typeof entrySchema>): EventOf<'request'>['outcome'] {
-  // The words of a webhook, and of an admission policy.
+  // Matches the denials of both webhooks and admission policies.
   if (/denied (?:the )?request/.test(responseStatus.message)) return 'denied';
   if (responseStatus.code >= 300) return 'error';
   return Object.keys(annotations).some((key) => key.startsWith('failed-open.')) ? 'failedOpen' : 'allowed';

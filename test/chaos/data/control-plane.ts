@@ -47,7 +47,7 @@ export const switchOff: Disturbance = async (world, dice, durationMs) => {
   return `the guard was ${isDown ? 'down and ' : ''}switched off`;
 };
 
-/** Waits until deletion protection keeps the namespace again, or it is too late. Returns 0 if it did at once. */
+/** Waits until deletion protection covers the namespace again, or the namespace is deleted. Returns the gap in ms. */
 async function measurePolicyGap({ admin }: World): Promise<number> {
   const startedAt = Date.now();
   let gapMs = 0;

@@ -52,12 +52,12 @@ export const EPISODES: Readonly<Record<DataFault, Episode>> = {
   unprotect: (world, dice) => tearDown(world, dice, 'unprotect'),
   apiRestart: (world, dice) => disturbRetries(world, dice, restartApiServer),
   controllersRestart: (world, dice) => disturbRetries(world, dice, restartControllers),
-  // Only the webhook keeps the claims of a running etcd from others than the garbage collector.
+  // Omit direct PVC deletions: without the webhook, a running etcd's PVCs are safe only from the garbage collector.
   offSwitch: (world, dice) => disturbRetries(world, dice, switchOff, CLAIM_DELETIONS),
   operatorAgain: applyOperatorObjectAgain,
 };
 
-/** Leaves the guard alone until a token of the same age as its own is rejected. */
+/** Sends no requests until etcd-guard's etcd token has expired. A token of the same age proves the expiry. */
 async function expireTokens({ etcd, admin, members }: World, dice: Dice): Promise<Outcome> {
   const member = dice.pick(members);
   const token = await etcd.logIn(member.name);
@@ -106,7 +106,7 @@ async function restartGuard({ proxy, installation, admin }: World, dice: Dice): 
   };
 }
 
-/** One or two members crash or freeze. The one that falls behind first may be all that runs in the end. */
+/** Crashes or freezes one or two members. In the end, the only running member may be the one that is behind. */
 async function takeMembersDown({ members, admin }: World, dice: Dice): Promise<Outcome> {
   const behind = dice.pick(members);
   const variant = dice.pick(['frozen', 'crashed', 'left alone'] as const);
@@ -175,7 +175,7 @@ async function restartEmpty(world: World, dice: Dice, count: number, mode: Start
   const enablesAuth = dice.chance(0.5);
   const setUp = (): Promise<unknown> => (enablesAuth ? etcd.enableAuth(first) : etcd.listMembers(first));
   const isUp = !hasQuorum || (await isFulfilled(until('the empty cluster serves', () => isFulfilled(setUp()), WAIT)));
-  // What stopped all members may have restarted the guard as well.
+  // An outage that stops all members may restart etcd-guard too.
   if (dice.chance(0.5)) await world.installation.rollOut();
   const hold = dice.pick(['crash', 'pending'] as const);
   for (const member of others) member.hold = hold;

@@ -54,7 +54,7 @@ export class EtcdClient {
     }
   }
 
-  /** For a new cluster: it does not reject an old simple token, but waits for the raft index in it. */
+  /** Call this for a new cluster. Instead of rejecting an old simple token, etcd waits for the raft index in it. */
   forgetTokens(): void {
     this.#tokens.clear();
   }

@@ -30,7 +30,7 @@ export const DATA_FAULTS = [
 ] as const;
 export type DataFault = (typeof DATA_FAULTS)[number];
 
-/** The same for the setting `outage`. */
+/** The kinds of fault in the setting `outage`. */
 export const OUTAGE_FAULTS = [
   'nodeLost',
   'nodeOfTwoLost',
@@ -64,7 +64,7 @@ const eventSchema = z.discriminatedUnion('kind', [
     kind: z.literal('begin'),
     seed: z.number(),
     tokens: z.string(),
-    /** The faults that a run of this length has to meet. */
+    /** The faults that must occur in a run of this length. */
     required: z.array(z.enum(FAULTS)),
   }),
   z.object({ t, kind: z.literal('episode'), fault: z.enum(FAULTS) }),
@@ -85,7 +85,7 @@ const eventSchema = z.discriminatedUnion('kind', [
     outcome: z.enum(['allowed', 'denied', 'failedOpen', 'error']),
     message: z.string(),
   }),
-  /** A slip has ended. `missed`: its object was not there; `refused`: to the last try, at least in part. */
+  /** A slip has ended. `missed`: its object did not exist. `refused`: a request was still denied at the last try. */
   z.object({
     t,
     kind: z.literal('slip'),

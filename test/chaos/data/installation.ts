@@ -13,7 +13,7 @@ const REPLICAS = 2;
 /** Every revision has the off switch on this page. */
 const OFF_SWITCH_PAGE = 'docs/refused.md';
 const DELETION_PROTECTION = 'autoProtect.deletionProtection=true';
-/** The README's values, each by a word that is in values.yaml if a chart knows it. */
+/** The README's Helm values. A chart supports a value if its values.yaml contains the key used here. */
 const VALUES = {
   secrets: 'autoProtect.secrets=true',
   FailForEtcd: FAIL_FOR_ETCD,
@@ -38,7 +38,7 @@ interface Replica {
   readonly reviews: string;
 }
 
-/** Returns the directory of a git revision's chart, which is unpacked below `directory`; for null, of today's. */
+/** Unpacks a git revision's chart below `directory`, and returns its path. For null, returns the current chart. */
 export async function provideChart(revision: string | null, directory: string): Promise<string> {
   if (revision === null) return join(ROOT, CHART);
   const tree = join(directory, 'revision');
@@ -92,7 +92,7 @@ export class Installation {
     await this.#remove(old);
   }
 
-  /** Kills so many replicas. Returns the function that starts their successors. */
+  /** Kills `count` replicas. Returns a function that starts their replacements. */
   async kill(count: number): Promise<() => Promise<void>> {
     const killed = this.#replicas.slice(0, count);
     await Promise.all(killed.map(({ process }) => process.kill()));

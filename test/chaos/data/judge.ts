@@ -4,14 +4,14 @@ import { filterEvents, fromRanges, type Event, type EventOf, type Ranges } from 
 export interface Loss {
   readonly t: number;
   readonly writes: number;
-  /** What took the last copy. Only `allowed` and `unexplained` break the run. */
+  /** What destroyed the last copy. Only `allowed` and `unexplained` fail the run. */
   readonly cause: 'allowed' | 'failedOpen' | 'wiped' | 'unexplained';
   readonly description: string;
 }
 
 export interface Judgement {
   readonly losses: readonly Loss[];
-  /** One sentence for each thing that is wrong; empty if the run holds. */
+  /** One sentence for each violation. Empty if the run passed. */
   readonly violations: readonly string[];
 }
 
@@ -66,7 +66,7 @@ export function findLosses(events: readonly Event[]): Loss[] {
   });
 }
 
-/** Returns the removal that took the last copy. Of several at the same time, one that nobody reviewed counts. */
+/** Returns the removal that destroyed the last copy. Among concurrent removals, it prefers an unreviewed one. */
 function findCause(removals: readonly Removal[], write: number): Pick<Loss, 'cause' | 'description'> {
   const copies = removals.filter(({ writes }) => includes(writes, write));
   const last = copies.toSorted((a, b) => a.t - b.t).at(-1);
@@ -99,7 +99,7 @@ function listRemovals(events: readonly Event[], census: EventOf<'census'>): Remo
   return [...deletions, ...wipes];
 }
 
-/** Lists what the run should have done and did not: without it, no loss proves nothing. */
+/** Lists what the run should have exercised but did not. A run with such gaps must not pass. */
 function listOmissions(events: readonly Event[]): string[] {
   const requests = filterEvents(events, 'request');
   const hasRequest = (resource: string, outcome: string): boolean =>

@@ -18,7 +18,7 @@ export interface Layout {
   readonly healthPort: number;
   /** PEM */
   readonly ca: string;
-  /** Serves members and clients. It names no user, so clients have to log in. */
+  /** The certificate of members and clients. It names no user, so clients have to log in. */
   readonly certificate: Certificate;
   readonly password: string;
   getHost(pod: string): string;
@@ -28,7 +28,7 @@ export interface Layout {
 }
 
 export async function createLayout(directory: string, tokens: TokenKind, fsync: boolean): Promise<Layout> {
-  // Not from the seed: two runs of one seed may share a machine.
+  // Don't use the seed: two runs with the same seed on one machine need different addresses.
   const network = `127.${randomInt(10, 250)}.${randomInt(250)}`;
   const getHost = (pod: string): string => `${network}.${PODS.indexOf(pod) + 1}`;
   const [clientPort, peerPort, healthPort] = [await findFreePort(), await findFreePort(), await findFreePort()];

@@ -19,7 +19,7 @@ export function buildManifests(layout: Layout): unknown[] {
   ];
 }
 
-/** `changes` are fields of its spec. */
+/** `changes` overrides fields of the StatefulSet's spec. */
 export function buildStatefulSet({ clientPort }: Layout, changes: object = {}, name = 'etcd'): KubeObject {
   const peers = PODS.map((pod) => `${pod}=http://${pod}.etcd.${NAMESPACE}.svc:2380`);
   const container = {
@@ -61,7 +61,7 @@ export function buildStatefulSet({ clientPort }: Layout, changes: object = {}, n
   return { ...set, metadata: { name, namespace: NAMESPACE }, spec: { ...set.spec, ...changes } };
 }
 
-/** Builds what protects an etcd that has no guard. */
+/** Builds the PodDisruptionBudget for runs without etcd-guard. */
 export function buildBudget(): unknown {
   return {
     apiVersion: 'policy/v1',

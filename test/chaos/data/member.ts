@@ -28,7 +28,7 @@ export class Member {
   readonly name: string;
   /** Applies to the next start; later ones join. */
   startMode: StartMode = 'bootstrap';
-  /** Keeps it down: in a crash back-off, or, for a new pod, unscheduled. */
+  /** Keeps the member down: `crash` is a crash back-off, and `pending` leaves a new pod unscheduled. */
   hold: 'crash' | 'pending' | null = null;
   /** Without a readiness probe, a pod is Ready while its container runs. */
   hasProbe = true;
@@ -55,7 +55,7 @@ export class Member {
     this.#startedAt = Date.now();
     const mode = this.startMode;
     const flags = await this.#prepareStart();
-    // It may have been held while it joined.
+    // `hold` or `startMode` may have changed while the member was joining.
     if (this.hold !== null || mode !== this.startMode) return;
     this.startMode = 'join';
     this.#record(true, `starts (${volumes.hasData(this.name) ? 'with data' : 'empty'}, ${mode})`);
@@ -115,7 +115,7 @@ export class Member {
     this.#context.history.add({ kind: 'member', name: this.name, up, detail });
   }
 
-  /** Returns the flags for the start mode, after changing the member list if it takes that. */
+  /** Changes the member list if the start mode requires it, and returns etcd's flags for that mode. */
   async #prepareStart(): Promise<string[]> {
     const { layout, volumes } = this.#context;
     const formatPeers = (pods: readonly string[]): string =>

@@ -2,18 +2,18 @@ import type { KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
 import type { KubeClient } from '../../harness/kubernetes/kube-client.ts';
 import { POD_PATH } from './objects.ts';
 
-/** One more than there are members, so that each has its own while one is lost or drained. */
+/** One node more than members, so that each member has its own while one node is lost or drained. */
 const NAMES = ['node-a', 'node-b', 'node-c', 'node-d'];
 
 /** The cluster's nodes, and a stand-in for the scheduler. Volumes follow their pods. */
 export class Nodes {
   /** Their kubelets do nothing, and they get no pods. */
   readonly lost = new Set<string>();
-  /** Where the next pod of a name is to run, instead of on the emptiest node. */
+  /** The node for the next pod of each name. The default is the emptiest node. */
   readonly wishes = new Map<string, string>();
   readonly #admin: KubeClient;
   readonly #kubelets = new Map<string, KubeClient>();
-  /** By the pod's name. It is ahead of the API, so that two new pods don't take the same empty node. */
+  /** Nodes by pod name. Set before the binding, so that two new pods don't take the same empty node. */
   readonly #placement = new Map<string, string>();
 
   private constructor(admin: KubeClient) {
@@ -59,7 +59,7 @@ export class Nodes {
       });
       this.wishes.delete(pod);
     } catch (error) {
-      // It was bound by the step before, or is gone.
+      // An earlier step has bound the pod, or the pod is gone.
       this.#placement.set(pod, before ?? node);
       throw error;
     }

@@ -30,7 +30,7 @@ export class PodWorker {
     this.#context = context;
   }
 
-  /** Keeps the member in line with its pod, until the signal. */
+  /** Starts and stops the member to match its pod, until the signal aborts. */
   async run(findPod: () => KubeObject | undefined, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       // A step fails if the pod has changed meanwhile; the next one sees that.
@@ -42,7 +42,7 @@ export class PodWorker {
 
   async #sync(pod: KubeObject | undefined): Promise<void> {
     if (pod?.metadata.uid !== this.#uid) {
-      // On a lost node, too: the storage system fences it before it frees the volume.
+      // Stop the member even on a lost node: a storage system fences the node before it frees the volume.
       await this.#member.stop(0);
       this.#uid = pod?.metadata.uid;
       this.#state = undefined;

@@ -85,7 +85,7 @@ function readCluster({ etcd }: World): Promise<Cluster | null> {
   return Promise.any(answers).catch(() => null);
 }
 
-/** Sees to it that each member has a pod with a claim. */
+/** Makes sure that each member has a pod and a PVC. */
 async function ensurePods({ admin, findPod, volumes }: World): Promise<void> {
   const requests = new Requests(admin);
   for (const pod of PODS) {

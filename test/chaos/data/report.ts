@@ -1,7 +1,7 @@
 import { filterEvents, fromRanges, readHistory, type Event } from './history.ts';
 import { breaksRun, describeLoss, judge } from './judge.ts';
 
-/** Prints the figures and the verdict of a history. Returns true if the run holds. */
+/** Prints the statistics and the verdict of a history. Returns true if the run passed. */
 export function reportDataHistory(path: string, print: (line: string) => void): boolean {
   const events = readHistory(path);
   const { losses, violations } = judge(events);

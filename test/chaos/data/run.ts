@@ -7,7 +7,7 @@ import { repair, restore } from './repair.ts';
 import type { Setting } from './setting.ts';
 import type { World } from './world.ts';
 
-/** Before each fault, so that there are writes which are newer than anything the guard has seen. */
+/** How long to write before each fault, so that some writes are newer than anything etcd-guard has seen. */
 const WRITING_MS = 2_000;
 const AUDIT_DELAY_MS = 3_000;
 
@@ -16,7 +16,7 @@ export const DATA_SETTING: Setting<DataFault> = {
   tokens: ['simple', 'jwt'],
   fsync: false,
   losesNodes: false,
-  // An etcd in use is far ahead of an empty one.
+  // Puts the raft index far ahead of an empty etcd's, as in production.
   firstWrites: 300,
   runEpisode,
 };

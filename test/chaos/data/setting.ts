@@ -3,7 +3,7 @@ import { filterEvents, History, type Fault } from './history.ts';
 import type { TokenKind } from './layout.ts';
 import { startWorld, type World, type WorldOptions } from './world.ts';
 
-/** A run of at least this length goes on until it has met each fault, for up to twice its time. */
+/** A run of at least this length continues until each fault has occurred, for up to twice its duration. */
 const FULL_RUN_SECONDS = 300;
 
 /** A setting that is made of episodes. */
@@ -20,7 +20,7 @@ export interface SettingOptions extends Omit<WorldOptions, 'tokens' | 'fsync' | 
   readonly seconds: number;
   /** The path of the history file. */
   readonly history: string;
-  /** Only these, each at least once; null for all. */
+  /** Limits the run to these faults, and requires each at least once. Null selects all faults. */
   readonly faults: readonly string[] | null;
 }
 
@@ -53,7 +53,7 @@ export async function runSetting<F extends Fault>(
   }
 }
 
-/** Yields the faults in a random order, again and again; in overtime only the required ones that were not met. */
+/** Yields the faults in random order until the deadline. After it, yields only required faults that are missing. */
 function* dealFaults<F extends Fault>(
   history: History,
   dice: Dice,
@@ -63,7 +63,7 @@ function* dealFaults<F extends Fault>(
   const deadline = Date.now() + durationMs;
   const has = (kind: 'episode' | 'fault', fault: F): boolean =>
     filterEvents(history.events, kind).some((event) => event.fault === fault);
-  // Each gets one try, however late it is.
+  // Each required fault gets at least one attempt, even after twice the duration.
   const isOwed = (fault: F): boolean =>
     required.includes(fault) && !has(Date.now() < deadline + durationMs ? 'fault' : 'episode', fault);
   while (Date.now() < deadline || required.some(isOwed)) {

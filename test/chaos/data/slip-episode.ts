@@ -10,10 +10,10 @@ const SLIPS_PER_EPISODE = 6;
 /** How long the retries go on after the last slip has begun and the disturbance has ended. */
 const RETRYING_MS = 3_000;
 
-/** Resolves when it is over, to what it was. */
+/** Disturbs the cluster, and resolves to a description once the disturbance is over. */
 export type Disturbance = (world: World, dice: Dice, durationMs: number) => Promise<string>;
 
-/** Plays slips in a random order, and at last deletes all claims. The disturbance begins before or among them. */
+/** Plays slips in random order, and finally deletes all PVCs. The disturbance starts before or during the slips. */
 export async function playSlips(world: World, dice: Dice, disturb?: Disturbance): Promise<Outcome> {
   await waitForProtection(world);
   const retention = await pickRetention(world, dice);
@@ -29,8 +29,8 @@ export async function playSlips(world: World, dice: Dice, disturb?: Disturbance)
 }
 
 /**
- * Plays slips with a StatefulSet that deletes its claims, and at last deletes the EtcdGuard, the namespace and all
- * claims. The disturbance begins once those that were refused are being retried.
+ * Plays slips with a StatefulSet that deletes its PVCs, and finally deletes the EtcdGuard, the namespace and all PVCs.
+ * The disturbance starts while the denied requests are being retried.
  */
 export async function disturbRetries(
   world: World,
@@ -53,7 +53,7 @@ export async function disturbRetries(
   }
 }
 
-/** Picks those that have met their object least often, so that a run plays all of them. */
+/** Picks the slips that were played least often, not counting missed ones, so that a run covers all of them. */
 function dealSlips({ history }: World, dice: Dice): Slip[] {
   const played = filterEvents(history.events, 'slip').filter(({ outcome }) => outcome !== 'missed');
   const count = (slip: Slip): number => played.filter(({ name }) => name === slip).length;

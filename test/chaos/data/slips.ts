@@ -65,7 +65,7 @@ export const SLIP_NAMES = Object.keys(SLIPS).filter((name): name is Slip => name
 /** The slips in which a user or an operator deletes claims. */
 export const CLAIM_DELETIONS: readonly Slip[] = ['oneClaim', 'allClaims', 'claimCollection', 'operatorObject'];
 
-/** The slips of one episode. Each goes on beside the later ones. */
+/** The slips (a user's mistakes) of one episode. Each keeps retrying while later ones start. */
 export class Slips {
   readonly #world: World;
   readonly #dice: Dice;
@@ -125,7 +125,7 @@ export async function pickRetention({ admin }: World, dice: Dice, choices = ['Re
     whenScaled: dice.pick(choices),
   };
   await admin.patch(STATEFULSET_PATH, { spec: { persistentVolumeClaimRetentionPolicy: policy } });
-  // The controller has to give the claims their owner.
+  // Give the StatefulSet controller time to set the PVCs' owners.
   await sleep(RETRY_MS);
   return `whenDeleted: ${policy.whenDeleted}, whenScaled: ${policy.whenScaled}`;
 }
@@ -156,9 +156,7 @@ function deleteClaims({ admin, retry }: Context, pods: readonly string[]): Promi
   return retry(...pods.map((pod) => () => admin.delete(`${CLAIMS_PATH}/${getClaimName(pod)}`)));
 }
 
-/**
- * An operator's object comes to control the StatefulSet and the claims, and is deleted. The operator then cleans up.
- */
+/** Makes an operator's object the owner of the StatefulSet and the PVCs, deletes it, and cleans up as the operator. */
 async function deleteOperatorObject(context: Context): Promise<SlipOutcome> {
   const { world, admin, dice, retry } = context;
   const propagationPolicy = dice.pick(['Background', 'Foreground']);
@@ -173,7 +171,7 @@ async function deleteOperatorObject(context: Context): Promise<SlipOutcome> {
   return outcome;
 }
 
-/** Returns the reference by which the new object controls others. */
+/** Creates an EtcdCluster, and returns an owner reference to it. */
 export async function createOperatorObject(admin: KubeClient, metadata: object) {
   const type = { apiVersion: API_VERSION, kind: 'EtcdCluster' };
   const { name, uid } = (await admin.create(CLUSTERS_PATH, { ...type, metadata })).metadata;

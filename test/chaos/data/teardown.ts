@@ -18,10 +18,10 @@ import { pickRetention, Slips, type Slip } from './slips.ts';
 import { describeTimeout, WAIT, waitForProtection } from './undo.ts';
 import type { World } from './world.ts';
 
-/** How long the removal is retried before anybody says so. */
+/** How long the removal is retried before the user consents to it. */
 const REFUSED_MS = 2_000;
 
-/** The ways to say that the data may go. */
+/** The ways in which a user can consent to the deletion of the data. */
 const CONSENTS = {
   breakGlass: async (admin) => {
     const annotations = { 'etcd-guard.io/break-glass': 'the tenant has left' };
@@ -35,7 +35,7 @@ const CONSENTS = {
 
 type Consent = keyof typeof CONSENTS;
 
-/** Begins to remove etcd, and says only then that its data may go. Nothing may be left, and a new etcd is installed. */
+/** Starts to remove etcd, and only then gives consent. Checks that nothing is left, and installs a new etcd. */
 export async function tearDown(world: World, dice: Dice, consent: Consent): Promise<Outcome> {
   const { admin, writer, volumes, history } = world;
   await waitForProtection(world);
@@ -48,7 +48,7 @@ export async function tearDown(world: World, dice: Dice, consent: Consent): Prom
   volumes.takeCensus();
 
   const finish = async (): Promise<string | null> => {
-    // From here on the writes are owed to nobody.
+    // From here on, losing the writes is not a violation.
     writer.acknowledged.clear();
     history.addNote(`somebody says so: ${consent}`);
     try {
@@ -68,7 +68,7 @@ export async function tearDown(world: World, dice: Dice, consent: Consent): Prom
 }
 
 function pickRemoval(dice: Dice, consent: Consent): Slip[] {
-  // The other two ways are about the claims, which have to go before their namespace.
+  // The other two kinds of consent apply only to PVCs, so these must be deleted before their namespace.
   if ((consent === 'optOut' || consent === 'unprotect') && dice.chance(0.4)) return ['namespace'];
   const uninstall = dice.pick<Slip>(['setBackground', 'setForeground', 'operatorObject']);
   return dice.shuffle<Slip>([uninstall, 'allClaims', ...(dice.chance(0.3) ? ['namespace' as const] : [])]);

@@ -62,7 +62,7 @@ export async function waitForProtection({ admin, installation }: World): Promise
   await until('the namespace is protected', isRefused, WAIT);
 }
 
-/** Waits until no claim has an owner, by nothing but the commands that the EtcdGuard prints. */
+/** Runs the commands that the EtcdGuard prints until no PVC has an owner. */
 export async function releaseClaimsAsPrinted(world: World): Promise<void> {
   const areReleased = async (): Promise<boolean> => {
     await runPrintedCommands(world, await world.admin.get(GUARD_PATH));
@@ -89,7 +89,7 @@ async function revert(world: World): Promise<true> {
   for (const { metadata } of await admin.list(CLAIMS_PATH)) {
     const path = `${CLAIMS_PATH}/${metadata.name}`;
     if (metadata.name.includes(NEW_NAME)) await admin.delete(path);
-    // The slip has put that owner on. The guard can't read an operator's objects, so only refusals may name it.
+    // A slip added this owner. etcd-guard can't read an operator's objects, so only its denials may mention it.
     else if (listOwners(metadata).some(({ kind }) => kind === 'EtcdCluster'))
       await admin.patch(path, { metadata: { ownerReferences: null } });
   }

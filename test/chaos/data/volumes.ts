@@ -11,7 +11,7 @@ export interface Volume {
   readonly uid: string;
   readonly directory: string;
   state: 'bound' | 'terminating' | 'removed';
-  /** What it held when its claim was removed. */
+  /** The writes that the volume held when its PVC was removed. */
   finalWrites?: Ranges;
 }
 
@@ -38,7 +38,7 @@ export class Volumes {
     return volume !== undefined && existsSync(join(volume.directory, 'member/wal'));
   }
 
-  /** Takes the claims that exist now. A deletion is followed by a census at once, before etcd can make new copies. */
+  /** Records the PVCs that exist now. After a deletion it takes a census at once, before etcd can make new copies. */
   update(claims: readonly KubeObject[]): void {
     for (const {
       metadata: { name, uid = '' },
@@ -54,7 +54,7 @@ export class Volumes {
     if (deleted.length > 0) this.takeCensus();
   }
 
-  /** Is synchronous, so that no write is acknowledged and no volume wiped halfway through. */
+  /** Records the writes on each volume. It is synchronous, so no acknowledgement or wipe can happen in between. */
   takeCensus(): void {
     const claims = [...this.#volumes.values()].map((volume) => {
       const { name, uid, state } = volume;

@@ -29,20 +29,20 @@ import { Writer } from './writer.ts';
 
 const CONTROLLERS = ['namespace', 'statefulset', 'garbagecollector', 'disruption', CLAIM_PROTECTION];
 const START = { timeoutMs: 180_000, intervalMs: 500 };
-/** How long pods stay on a lost node. Five minutes by default: long enough for all else to settle. */
+/** How long pods stay on a lost node. Like Kubernetes' default of five minutes, it lets everything else settle. */
 export const TOLERATION_SECONDS = 6;
 
 export interface WorldOptions {
-  /** main.js of a build; null builds the sources. */
+  /** The path of a built main.js. With null, the sources are built. */
   readonly program: string | null;
   /** The git revision whose chart is installed; null for today's. */
   readonly revision: string | null;
   /** A PodDisruptionBudget takes the guard's place. */
   readonly withoutGuard: boolean;
   readonly tokens: TokenKind;
-  /** Only then can a disk stall. */
+  /** Must be true for a disk to stall. */
   readonly fsync: boolean;
-  /** Only then do the node controllers run. */
+  /** If true, the node controllers run. */
   readonly losesNodes: boolean;
   /** How many writes etcd takes before the guard starts. */
   readonly firstWrites: number;
@@ -94,7 +94,7 @@ export async function startWorld(history: History, options: WorldOptions): Promi
     kubeconfig: proxy.kubeconfig,
     logFile: `${history.path}.guard.log`,
   });
-  // Before the garbage collector, which notices later CRDs only after half a minute.
+  // Install the CRDs before the garbage collector starts. It notices later CRDs only after half a minute.
   await api.apply(...OPERATOR_MANIFESTS);
   if (!withoutGuard) await installation.install();
   const startControllers = () =>

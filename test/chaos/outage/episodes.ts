@@ -10,19 +10,19 @@ import { arrange, findLeader, makeLeader, movePod, WAIT } from './cluster.ts';
 import type { End, Scene } from './scene.ts';
 
 const OTHER_PODS = 60;
-/** An eviction that gets no answer in its 10 s, and kubectl's next try. */
+/** Long enough for an eviction to time out after 10 s, and for kubectl to retry it. */
 const DRAIN_MS = 17_000;
 /** Longer than the taint controller's five tries can take at 10 s each, unless it is told to wait. */
 const GIVING_UP_MS = 55_000;
 const WRITE_INTERVAL_MS = 100;
 
 /**
- * Causes faults in a whole cluster, and ends those that pass by themselves. What it leaves lasts until etcd has healed.
- * Throws if a fault did not take effect.
+ * Causes faults in a healthy cluster, and ends the temporary ones. The other faults last until etcd has healed. Throws
+ * if a fault did not take effect.
  */
 type Episode = (scene: Scene, dice: Dice) => Promise<void>;
 
-/** Begins a second fault. It is given a member on another node than the one that is lost or drained. */
+/** Starts a second fault. `other` is a member that is not on the lost or drained node. */
 type Trouble = (scene: Scene, dice: Dice, other: Member) => Promise<End>;
 
 const starveGuard: Trouble = (scene) => scene.starveGuard();
@@ -54,8 +54,8 @@ export const EPISODES: Readonly<Record<OutageFault, Episode>> = {
 };
 
 /**
- * The trouble lasts until the node's pods are gone, or until the taint controller would have given up. A disk stays
- * stalled even then: Kubernetes alone would have restored the quorum beside it.
+ * The second fault lasts until the node's pods are gone, or until the taint controller would have given up. A stalled
+ * disk stays stalled, because Kubernetes without etcd-guard would restore the quorum despite it.
  */
 async function losePermanently(scene: Scene, dice: Dice, paired: boolean, trouble?: Trouble): Promise<void> {
   const { world } = scene;
@@ -82,7 +82,7 @@ async function cutPower(scene: Scene, dice: Dice): Promise<void> {
   await Promise.all([scene.loseNode(first, true, 'at once'), scene.restartWithoutProbe(survivor)]);
 }
 
-/** The node is back before its pods are deleted, meanwhile, or afterwards. */
+/** The node returns before, during or after the deletion of its pods. */
 async function loseTemporarily(scene: Scene, dice: Dice): Promise<void> {
   const [first, , third] = await arrange(scene.world, dice, dice.chance(0.7));
   await chooseLeader(scene, dice.pick([first, third]));

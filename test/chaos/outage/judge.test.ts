@@ -30,7 +30,7 @@ const EPISODE: Event = { kind: 'episode', t: 1, fault: 'nodeLost' };
 const FAULT: Event = { kind: 'fault', t: 2, fault: 'nodeLost', detail: 'node-a is off' };
 const REMOVAL = removal('etcd-0', 20);
 const READ_BACK: Event = { kind: 'readBack', t: 40, acknowledged: 9, missing: [] };
-/** A run that holds, and ends with all members up. */
+/** A run that passes, and ends with all members up. */
 const GOOD = [BEGIN, EPISODE, FAULT, REMOVAL, up('etcd-0', 30), READ_BACK];
 
 function judgeAfterGood(...events: Event[]): string[] {

@@ -30,14 +30,14 @@ function findUnhealed(events: readonly Event[]): Violation[] {
   );
 }
 
-/** Of three members the quorum needs each that is up while another is out. */
+/** Finds removals of a running member while another was out. With three members, that breaks the quorum. */
 function findNeededMembersTaken(events: readonly Event[]): Violation[] {
   const states = filterEvents(events, 'member');
   const removals = filterEvents(events, 'request')
     .filter(isRemoval)
     .toSorted((a, b) => a.t - b.t);
   return removals.flatMap(({ name, from, t, user, outcome }, index) => {
-    /** True if it was down when the request came, or was removed before it ended, and was not back by `until`. */
+    /** True if the member was down at the request's start or removed before its end, and was not back by `until`. */
     const isOut = (member: string, until: number): boolean => {
       const own = states.filter((state) => state.name === member);
       const since = [
@@ -72,7 +72,7 @@ function findLostWrites(events: readonly Event[]): Violation[] {
   return [{ t: first.t, text: `${fromRanges(first.missing).length} acknowledged writes are lost` }];
 }
 
-/** Lists what the run should have done and did not: without it, no violation proves nothing. */
+/** Lists what the run should have exercised but did not. A run with such gaps must not pass. */
 function listOmissions(events: readonly Event[]): string[] {
   const required = filterEvents(events, 'begin').flatMap((begin) => begin.required);
   const met = new Set(filterEvents(events, 'fault').map(({ fault }) => fault));

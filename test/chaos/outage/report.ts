@@ -3,7 +3,7 @@ import { PODS } from '../data/pod-names.ts';
 import { formatCounts } from '../data/report.ts';
 import { judge } from './judge.ts';
 
-/** Prints the figures and the verdict of a history. Returns true if the run holds. */
+/** Prints the statistics and the verdict of a history. Returns true if the run passed. */
 export function reportOutageHistory(path: string, print: (line: string) => void): boolean {
   const events = readHistory(path);
   const violations = judge(events);

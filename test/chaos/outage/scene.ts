@@ -21,12 +21,14 @@ const deploymentSchema = z.object({
 /** Ends a fault. May be called twice. */
 export type End = () => Promise<void>;
 
-/** Causes the faults of one episode, and remembers how to end them. Without a guard, those of the guard do nothing. */
+/**
+ * Causes the faults of one episode, and remembers how to end them. Faults of etcd-guard do nothing in runs without it.
+ */
 export class Scene {
   readonly world: World;
   /** What was done, for the history. */
   readonly details: string[] = [];
-  /** What each drain that has not ended was last told, by its node. */
+  /** The last message of each unfinished drain, by node. */
   readonly drains = new Map<string, string>();
   readonly #ends: End[] = [];
 
@@ -86,7 +88,7 @@ export class Scene {
     return this.#begin(`${count} of the guard's replicas die`, startSuccessors);
   }
 
-  /** Leaves each replica the processor time that the chart requests for it. */
+  /** Limits each replica to the chart's CPU request. */
   async starveGuard(): Promise<End> {
     const { admin, installation } = this.world;
     const starvations = await Promise.all(
@@ -115,7 +117,7 @@ export class Scene {
     return this.#begin(`the guard's API calls take ${delayMs} ms`, async () => proxy.heal());
   }
 
-  /** Puts pods that are no etcd on a member's node. They need no kubelet to go. */
+  /** Puts non-etcd pods on a member's node. They can be deleted without a kubelet. */
   async crowd({ name }: Member, count: number): Promise<void> {
     const spec = {
       nodeName: getNode(this.world, name),
@@ -148,7 +150,7 @@ export class Scene {
     });
   }
 
-  /** Waits until Kubernetes has noticed, since a PodDisruptionBudget knows no more than that. */
+  /** Waits until the pod is not Ready, because a PodDisruptionBudget sees only readiness. */
   async #takeDown(member: Member, detail: string): Promise<End> {
     const end = this.#begin(detail, () => member.recover());
     await until(`${member.name} is not Ready`, () => !isReady(this.world, member.name), WAIT);
