@@ -80,7 +80,8 @@ function mountsOnlyClaims(it: Installation): boolean {
 
 /** The data that docs/dev/decision.md gives up on a lost node: a hidden option has put it in the container. */
 function isGivenUp(it: Installation): boolean {
-  return it.data === 'container' && isDirectoryHidden(it) && mountsOnlyClaims(it);
+  // A generated config file may name the PVC, even if `workingDir` is on no volume.
+  return it.data === 'container' && (isDirectoryHidden(it) || isUnresolved(it)) && mountsOnlyClaims(it);
 }
 
 /** The cases in which the API objects can't tell, by their names in docs/dev/decision.md. */
@@ -325,6 +326,7 @@ describe('on a lost node, with an unknown directory', () => {
   test('data in the container is given up, unless the pod shows that it is there', async () => {
     const it = { ...HIDDEN, data: 'container', spare: true } as const;
     expect(await judge(it)).toBe('given up');
+    expect(await judge({ ...it, source: 'generatedFile', workingDir: true })).toBe('given up');
     expect(await judge({ ...it, source: 'flags' })).toBe('kept');
   });
 });

@@ -213,7 +213,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'deletions are checked as usual',
     "The pods that the message names keep etcd's data on an emptyDir, on an ephemeral volume or in the container, so the data is deleted with the pod. A member whose pod is drained or deleted comes back empty. In a one-member cluster, all data is then lost, and policy.quorum Warn allows that deletion. A cluster's only member is also reported if its data is on a hostPath, unless a nodeSelector or a node affinity ties the pod to its node: the data stays behind when the pod moves.",
     'Save a snapshot first, and copy it out of the pod: any change of the template replaces the pods.',
-    'Mount a PersistentVolumeClaim, and point --data-dir at it. You have to recreate a StatefulSet to add volumeClaimTemplates.',
+    'Point --data-dir, and any --wal-dir, at a mounted PersistentVolumeClaim. You have to recreate a StatefulSet to add volumeClaimTemplates.',
     'Nothing, if this cluster holds only data that you can afford to lose.',
   ],
   QuorumOnOneNode: [

@@ -55,7 +55,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   ],
   KnownDown: [
     'allowed',
-    "The member does not respond and is known to be down. Either its Node is Ready and the container is not running or only idles (for example with sleep infinity), or its Node has the taint node.kubernetes.io/out-of-service. The deletion is allowed if the member's data outlives its pod, or if the other healthy voters form a quorum and the member does not hold the last good copy. Data in an unknown directory is taken to outlive the pod if the container mounts a PVC and all of its writable mounts outlive the pod. While no member reports a leader, an unreachable pod on a Node that is not Ready can also be deleted, provided that its data outlives the pod and is not on a hostPath.",
+    "The member does not respond and is known to be down. Either its Node is Ready and the container is not running or only idles (for example with sleep infinity), or its Node has the taint node.kubernetes.io/out-of-service. The deletion is allowed if the member's data outlives its pod, or if the other healthy voters form a quorum and the member does not hold the last good copy. Data in an unknown directory is taken to outlive the pod if the container mounts a PVC and all of its writable mounts outlive the pod. While no member reports a leader, an unreachable pod on a Node that is not Ready can also be deleted, provided that its data outlives the pod and is not on a hostPath. If its directory is unknown, all of its writable mounts must be PVCs.",
     'Nothing. Wait until its replacement is healthy before you delete the next pod.',
   ],
   Unverifiable: [

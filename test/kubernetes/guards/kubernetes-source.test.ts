@@ -483,12 +483,13 @@ describe('a pod whose script hides the data directory, while all members are dow
     expect(await judgePod('claim', [other])).toBe(verdict);
   });
 
-  test('is kept while its container may run, until its node is out of service', async () => {
+  test('is kept while its container may run, until its node is lost or, with a hostPath, out of service', async () => {
     expect(await judgePod('claim', [], {})).toBe('deny Unverifiable');
     api.put(nodeObject('node-of-etcd-2', { ready: false }));
-    expect(await judgePod('claim')).toBe('deny Unverifiable');
-    api.put(nodeObject('node-of-etcd-2', { ready: false, outOfService: true }));
     expect(await judgePod('claim', [], {})).toBe('allow KnownDown');
+    expect(await judgePod('claim host')).toBe('deny Unverifiable');
+    api.put(nodeObject('node-of-etcd-2', { ready: false, outOfService: true }));
+    expect(await judgePod('claim host', [], {})).toBe('allow KnownDown');
   });
 
   test('is kept when its PVC is being deleted', async () => {
