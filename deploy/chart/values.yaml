@@ -181,6 +181,8 @@ serviceAccountAnnotations: {}
 monitoring:
   # Creates a PodMonitor that scrapes every replica, ready or not, and the alerts, for the Prometheus operator.
   enabled: false
+  # Renames the scrape job to `quorum-guard`, so that etcd's standard alerts, as in kube-prometheus-stack, don't take etcd-guard's replicas for etcd members.
+  renameJob: false
 
 autoProtect:
   # Kubernetes 1.30 and newer: creates an EtcdGuard for each unprotected etcd cluster that a StatefulSet or an operator runs, and labels its namespace.

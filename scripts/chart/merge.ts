@@ -46,14 +46,15 @@ function getFields(value: unknown): Fields | undefined {
   return new Map<string, unknown>(Object.entries(value));
 }
 
-/** List elements are identified by name, as in Kubernetes, or else by their whole content. */
+/** List elements are identified by their name or their named port, or else by their whole content. */
 function getElements(value: unknown): Fields | undefined {
   if (!Array.isArray(value)) return undefined;
   return new Map(value.map((element: unknown) => [getIdentity(element), element]));
 }
 
 export function getIdentity(element: unknown): string {
-  const name = getFields(element)?.get('name');
+  const fields = getFields(element);
+  const name = fields?.get('name') ?? fields?.get('port');
   return typeof name === 'string' ? name : JSON.stringify(element);
 }
 

@@ -34,6 +34,7 @@ const CONDITIONS_BY_COMPONENT: Readonly<Record<string, string>> = {
   'match-conditions': 'include "etcd-guard.matchConditions" .',
   'exclusive-locks-conditions': 'include "etcd-guard.matchConditions" .',
   'evictions-by-budget': 'eq .Values.webhook.evictionFailurePolicy "Ignore"',
+  'monitoring-rename-job': '.Values.monitoring.renameJob',
   'auto-protect-secrets': '.Values.autoProtect.secrets',
   'deletion-protection': 'semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version',
   'spread-by-revision': 'semverCompare ">=1.31.0-0" .Capabilities.KubeVersion.Version',

@@ -447,6 +447,13 @@ export const VALUES: readonly Value[] = [
 /** Further settings of components. Each is listed below its component's switch. */
 export const COMPONENT_VALUES: readonly Value[] = [
   {
+    name: 'monitoring.renameJob',
+    description:
+      "Renames the scrape job to `quorum-guard`, so that etcd's standard alerts, as in kube-prometheus-stack, don't take etcd-guard's replicas for etcd members.",
+    schema: BOOLEAN,
+    defaultValue: false,
+  },
+  {
     name: 'autoProtect.secrets',
     description:
       'Lets etcd-guard read the Secrets of all namespaces, so that auto-protect can protect etcd clusters that require a client certificate or a password.',

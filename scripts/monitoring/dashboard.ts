@@ -199,6 +199,10 @@ const ROWS: readonly Row[] = [
             expr: queryIncrease('etcdguard_break_glass_total', 'namespace, guard'),
             legend: GUARD_NAME,
           },
+          {
+            expr: queryIncrease('etcdguard_claim_reviews_total', 'namespace, guard', ', reason="BreakGlass"'),
+            legend: `${GUARD_NAME} PVCs`,
+          },
         ],
       },
       {
@@ -307,7 +311,7 @@ const ROWS: readonly Row[] = [
         kind: 'timeseries',
         unit: 'bytes',
         width: 8,
-        queries: [{ expr: 'process_resident_memory_bytes{job="etcd-guard"}', legend: '{{instance}}' }],
+        queries: [{ expr: 'process_resident_memory_bytes{job=~"etcd-guard|quorum-guard"}', legend: '{{instance}}' }],
       },
       {
         title: 'Event loop: 99 % of timers are late by at most',
@@ -315,7 +319,7 @@ const ROWS: readonly Row[] = [
         kind: 'timeseries',
         unit: 's',
         width: 8,
-        queries: [{ expr: 'nodejs_eventloop_lag_p99_seconds{job="etcd-guard"}', legend: '{{instance}}' }],
+        queries: [{ expr: 'nodejs_eventloop_lag_p99_seconds{job=~"etcd-guard|quorum-guard"}', legend: '{{instance}}' }],
       },
       {
         title: 'Files that could not be reloaded',

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
+import { CHART } from '../../scripts/chart/files.ts';
 import { listQueries } from '../../scripts/monitoring/dashboard.ts';
 import { RULES } from '../../scripts/monitoring/files.ts';
 import { readAlerts } from '../../scripts/monitoring/rules.ts';
@@ -20,6 +21,7 @@ import {
 } from '../harness/guard/guard-process.ts';
 import { findFreePort } from '../harness/network/loopback.ts';
 import { describeNightly } from '../harness/runner/once.ts';
+import { findHelmBinary } from '../harness/programs/helm.ts';
 import { startPrometheus, type Prometheus } from '../harness/programs/prometheus.ts';
 import { checkConfig, checkRules, testRules } from '../harness/programs/promtool.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
@@ -52,8 +54,7 @@ describe('the alerts, checked by promtool', () => {
     const docs = readFileSync(join(ROOT, 'docs/metrics.md'), 'utf8');
     const [, line = ''] = /```sh\n(sed [\s\S]+?)```/.exec(docs) ?? [];
     const directory = await createTemporaryDirectory('runbooks');
-    const folder = dirname(RULES);
-    await cp(join(ROOT, folder), join(directory.path, folder), { recursive: true });
+    await cp(join(ROOT, 'deploy'), join(directory.path, 'deploy'), { recursive: true });
     await execa('sh', ['-c', line], { cwd: directory.path });
     const linked = join(directory.path, RULES);
     const links = (await readAlerts(linked)).map(({ annotations }) => annotations.runbook_url);
@@ -61,8 +62,14 @@ describe('the alerts, checked by promtool', () => {
       shipped.map(({ alert }) => `https://git.example.com/etcd-guard/blob/main/docs/runbooks/${alert}.md`),
     );
     expect(await checkRules(linked)).toMatchObject({ ok: true });
-    const forOperator = await readFile(join(dirname(linked), 'prometheus-rule.yaml'), 'utf8');
-    expect(forOperator.match(/runbook_url: https:/g)).toHaveLength(shipped.length);
+    const component = await readFile(join(dirname(linked), 'prometheus-rule.yaml'), 'utf8');
+    const template = ['template', join(directory.path, CHART), '--set=monitoring.enabled=true'];
+    const { stdout: chart } = await execa(await findHelmBinary(), template, { env: { KUBECONFIG: '/dev/null' } });
+    for (const manifests of [component, chart]) {
+      expect(manifests.match(/runbook_url: https:/g)).toHaveLength(shipped.length);
+      // Helm would also render a backup that sed leaves among the templates.
+      expect(manifests.match(/^kind: PrometheusRule$/gm)).toHaveLength(1);
+    }
     await directory.remove();
   });
 
@@ -255,9 +262,10 @@ describeNightly('a real Prometheus that scrapes a real etcd-guard', () => {
     for (const query of listQueries()) {
       if ((await prometheus.query(query)).length === 0) empty.push(query);
     }
-    // With guards from files nobody knows of other pods.
+    // With guards from files nobody knows of other pods, or of PVCs.
     const unguardedPods = 'max by (namespace) (last_over_time(etcdguard_unguarded_pods{namespace=~".*"}[3m]))';
-    expect(new Set(empty)).toStrictEqual(new Set([unguardedPods, AUDIT_QUERY]));
+    const claims = listQueries().find((query) => query.includes('etcdguard_claim_reviews_total'));
+    expect(new Set(empty)).toStrictEqual(new Set([unguardedPods, claims, AUDIT_QUERY]));
     for (const { expr } of shipped) await prometheus.query(expr);
   });
 
@@ -319,6 +327,24 @@ describeNightly('a real Prometheus that scrapes a real etcd-guard', () => {
     await cluster.waitHealthy();
     await triggerReview();
     await waitUntilResolved('EtcdGuardNoDisruptionAllowed');
+  });
+
+  test('fires EtcdGuardVolumesOfAnotherCluster when only a new cluster of one has a quorum, and resolves it', async ({
+    onTestFinished,
+  }) => {
+    const empty = await startEtcdCluster({ members: 1 });
+    onTestFinished(() => empty.stop());
+    const addresses = Object.fromEntries(empty.members.map(({ name, address }) => [name, address]));
+    const stopped = ['etcd-0', 'etcd-2'];
+    for (const name of stopped) await cluster.killMember(name);
+    await writeFile(guard.guardsFile, guardFile(guardFor(cluster, { addresses })));
+    expect(await waitUntilFiring('EtcdGuardVolumesOfAnotherCluster')).toStrictEqual({ ...GUARD, severity: 'critical' });
+    expect(await prometheus.query('etcdguard_cluster_has_leader')).toMatchObject([{ value: 1 }]);
+    await writeFile(guard.guardsFile, guards);
+    await Promise.all(stopped.map((name) => cluster.restartMember(name)));
+    await cluster.waitHealthy();
+    await triggerReview();
+    await waitUntilResolved('EtcdGuardVolumesOfAnotherCluster');
   });
 
   test('fires EtcdGuardBreakGlassUsed at once, and EtcdGuardReservationStuck if the pod stays', async () => {

@@ -701,6 +701,16 @@ data:
               "expr": "sum by (namespace, guard) (increase(etcdguard_break_glass_total{namespace=~\"$namespace\", guard=~\"$guard\"}[$__rate_interval]))",
               "legendFormat": "{{ "{{" }}namespace}}/{{ "{{" }}guard}}",
               "range": true
+            },
+            {
+              "refId": "B",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${datasource}"
+              },
+              "expr": "sum by (namespace, guard) (increase(etcdguard_claim_reviews_total{namespace=~\"$namespace\", guard=~\"$guard\", reason=\"BreakGlass\"}[$__rate_interval]))",
+              "legendFormat": "{{ "{{" }}namespace}}/{{ "{{" }}guard}} PVCs",
+              "range": true
             }
           ],
           "gridPos": {
@@ -1262,7 +1272,7 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "process_resident_memory_bytes{job=\"etcd-guard\"}",
+              "expr": "process_resident_memory_bytes{job=~\"etcd-guard|quorum-guard\"}",
               "legendFormat": "{{ "{{" }}instance}}",
               "range": true
             }
@@ -1308,7 +1318,7 @@ data:
                 "type": "prometheus",
                 "uid": "${datasource}"
               },
-              "expr": "nodejs_eventloop_lag_p99_seconds{job=\"etcd-guard\"}",
+              "expr": "nodejs_eventloop_lag_p99_seconds{job=~\"etcd-guard|quorum-guard\"}",
               "legendFormat": "{{ "{{" }}instance}}",
               "range": true
             }

@@ -16,21 +16,17 @@ metadata:
 spec:
   jobLabel: app.kubernetes.io/name
   podMetricsEndpoints:
-    {{- if not .Values.metricsAuth.enabled }}
     - honorLabels: true
-      interval: 15s
-      path: /metrics
-      port: metrics
-    {{- end }}
-    {{- if .Values.metricsAuth.enabled }}
-    - authorization:
+      {{- if .Values.metricsAuth.enabled }}
+      authorization:
         credentials:
           name: etcd-guard-metrics-token
           key: token
-      honorLabels: true
+      {{- end }}
       interval: 15s
       path: /metrics
       port: metrics
+      {{- if .Values.metricsAuth.enabled }}
       scheme: https
       tlsConfig:
         ca:
@@ -38,7 +34,13 @@ spec:
             name: etcd-guard-metrics-tls
             key: ca.crt
         serverName: etcd-guard.etcd-guard.svc
-    {{- end }}
+      {{- end }}
+      {{- if .Values.monitoring.renameJob }}
+      relabelings:
+        - action: replace
+          replacement: quorum-guard
+          targetLabel: job
+      {{- end }}
   selector:
     matchLabels:
       app.kubernetes.io/name: etcd-guard

@@ -31,7 +31,7 @@ spec:
             description: The replica has been down for 10 minutes. If it is the last replica, EtcdGuardDown fires too. Otherwise the other replicas still respond, but one more failure could block deletions of etcd pods.
             runbook: docs/runbooks/EtcdGuardReplicaDown.md
             summary: etcd-guard at {{ "{{" }} $labels.instance }} is unreachable or not ready.
-          expr: up{job="etcd-guard"} == 0 or etcdguard_ready == 0
+          expr: up{job=~"etcd-guard|quorum-guard"} == 0 or etcdguard_ready == 0
           for: 10m
           labels:
             severity: warning
@@ -51,6 +51,21 @@ spec:
             summary: etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} has no leader that a quorum confirms.
           expr: |-
             max by (namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 0
+              unless on (namespace, guard)
+                max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+              unless on (namespace, guard)
+                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
+          for: 1m
+          labels:
+            severity: critical
+        - alert: EtcdGuardVolumesOfAnotherCluster
+          annotations:
+            description: A member may have bootstrapped an empty cluster, while the cluster with your data has no quorum. The other metrics describe only the cluster with a quorum. Check which cluster has your data before you replace a member.
+            runbook: docs/runbooks/EtcdGuardVolumesOfAnotherCluster.md
+            summary: The pods of etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} have the data of different clusters.
+          expr: |-
+            max by (namespace, guard) (last_over_time(etcdguard_volumes_of_another_cluster[3m])) == 1
+            
               unless on (namespace, guard)
                 max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
               unless on (namespace, guard)
@@ -197,14 +212,19 @@ spec:
             severity: warning
         - alert: EtcdGuardBreakGlassUsed
           annotations:
-            description: In the last 15 minutes, a deletion was allowed because of the annotation etcd-guard.io/break-glass. etcd was not queried. Check that the cluster has a leader, and that its members are back.
+            description: In the last 15 minutes, a deletion was allowed because of the annotation etcd-guard.io/break-glass. Check that the cluster has a leader, and that its members are back.
             runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
-            summary: A pod of etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} was deleted without a check, by break-glass.
+            summary: A pod or PVC of etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} was deleted without a check, by break-glass.
           expr: |-
             sum by (namespace, guard) (increase(etcdguard_break_glass_total[15m])) > 0
+            
+              or
+            sum by (namespace, guard) (increase(etcdguard_claim_reviews_total{reason="BreakGlass"}[15m])) > 0
+            
               or
             sum by (namespace, guard) (
-              etcdguard_break_glass_total
+            
+              (etcdguard_break_glass_total or etcdguard_claim_reviews_total{reason="BreakGlass"})
                 and on (job, instance) (process_start_time_seconds > time() - 900)
             ) > 0
           labels:

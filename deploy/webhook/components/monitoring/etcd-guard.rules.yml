@@ -1,6 +1,6 @@
-# etcd-guard's alerts, for the rule_files of a Prometheus without the operator. The scrape job must be named etcd-guard,
-# and must set honor_labels: true. docs/metrics.md has an example. `npm run docs:metrics` generates prometheus-rule.yaml
-# from this file.
+# etcd-guard's alerts, for the rule_files of a Prometheus without the operator. The scrape job must be named etcd-guard
+# or quorum-guard, and must set honor_labels: true. docs/metrics.md has an example. `npm run docs:metrics` generates
+# prometheus-rule.yaml from this file.
 #
 # Only the replica that writes the status exports the series of an etcd cluster. When another replica takes over, those
 # series have a gap of a few seconds. last_over_time bridges the gap, and `max by` merges the series of both replicas.
@@ -19,7 +19,7 @@ groups:
             Ignore, etcd pods are not protected. etcd itself is not affected. This ends as soon as a replica is ready.
           runbook: docs/runbooks/EtcdGuardDown.md
       - alert: EtcdGuardReplicaDown
-        expr: up{job="etcd-guard"} == 0 or etcdguard_ready == 0
+        expr: up{job=~"etcd-guard|quorum-guard"} == 0 or etcdguard_ready == 0
         for: 10m
         labels:
           severity: warning
@@ -56,6 +56,23 @@ groups:
             Either etcd has lost its quorum and accepts no writes, or etcd-guard can't reach its members. Deletions
             and evictions of its pods are denied meanwhile.
           runbook: docs/runbooks/EtcdGuardNoLeader.md
+      - alert: EtcdGuardVolumesOfAnotherCluster
+        expr: |-
+          max by (namespace, guard) (last_over_time(etcdguard_volumes_of_another_cluster[3m])) == 1
+            unless on (namespace, guard)
+              max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+            unless on (namespace, guard)
+              max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The pods of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} have the data of different clusters.
+          description: >-
+            A member may have bootstrapped an empty cluster, while the cluster with your data has no quorum. The other
+            metrics describe only the cluster with a quorum. Check which cluster has your data before you replace a
+            member.
+          runbook: docs/runbooks/EtcdGuardVolumesOfAnotherCluster.md
       - alert: EtcdGuardAlarmRaised
         expr: max by (namespace, guard, alarm) (last_over_time(etcdguard_cluster_alarm[3m])) == 1
         for: 1m
@@ -215,17 +232,19 @@ groups:
         expr: |-
           sum by (namespace, guard) (increase(etcdguard_break_glass_total[15m])) > 0
             or
+          sum by (namespace, guard) (increase(etcdguard_claim_reviews_total{reason="BreakGlass"}[15m])) > 0
+            or
           sum by (namespace, guard) (
-            etcdguard_break_glass_total
+            (etcdguard_break_glass_total or etcdguard_claim_reviews_total{reason="BreakGlass"})
               and on (job, instance) (process_start_time_seconds > time() - 900)
           ) > 0
         labels:
           severity: warning
         annotations:
-          summary: A pod of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} was deleted without a check, by break-glass.
+          summary: A pod or PVC of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} was deleted without a check, by break-glass.
           description: >-
-            In the last 15 minutes, a deletion was allowed because of the annotation etcd-guard.io/break-glass. etcd
-            was not queried. Check that the cluster has a leader, and that its members are back.
+            In the last 15 minutes, a deletion was allowed because of the annotation etcd-guard.io/break-glass.
+            Check that the cluster has a leader, and that its members are back.
           runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
       # The API server creates this series at the first failure, with the value 1, so increase() misses that failure. A
       # series therefore also counts if it is new on a server that was scraped before, or if its server has just
