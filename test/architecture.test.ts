@@ -79,6 +79,19 @@ describe('the layout of src', () => {
     expect(wrong).toEqual([]);
   });
 
+  // The linter's rule against cycles ignores dynamic imports.
+  test('no file imports itself through other files', () => {
+    const imports = Map.groupBy(listImports(), ({ file }) => file);
+    const visited = new Set<string>();
+    const findCycles = (file: string, path: readonly string[]): readonly string[] => {
+      if (path.includes(file)) return [[...path.slice(path.indexOf(file)), file].join(' -> ')];
+      if (visited.has(file)) return [];
+      visited.add(file);
+      return (imports.get(file) ?? []).flatMap(({ target }) => findCycles(target, [...path, file]));
+    };
+    expect([...imports.keys()].flatMap((file) => findCycles(file, []))).toEqual([]);
+  });
+
   test('no add-on imports another', () => {
     const wrong = listImports().filter(({ file, target }) => {
       const [from, to] = [addOn(file), addOn(target)];

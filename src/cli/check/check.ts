@@ -13,7 +13,7 @@ import { formatNames } from '../../decision/messages/format.ts';
 import type { DryRunResult } from '../../status/dry-run.ts';
 import { compareNames } from '../../text/compare-names.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
-import { openGuards } from '../guards/guards.ts';
+import { openGuards } from '../guards/open-guards.ts';
 import { formatDocument } from '../format-document.ts';
 import { defineCommand, CommandError } from '../command.ts';
 import { dryRunByName, EXIT_CODES, toCheckResult, formatDecision } from './dry-run.ts';

@@ -5,7 +5,7 @@ import type { Command, Completable, ConfigOf } from '../options.ts';
 import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { parseGuard, guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { EXPLAINED_REASONS } from '../explain/reasons.ts';
-import { openGuards } from '../guards/guards.ts';
+import { openGuards } from '../guards/open-guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
 import type { CommandContext } from '../context.ts';
 import { loadHooks } from '../hooks.ts';

@@ -1,6 +1,7 @@
 import type { ConfigOf } from '../options.ts';
 import { defineCommand } from '../command.ts';
-import { openGuards, READ_TIMEOUT_MS } from '../guards/guards.ts';
+import { READ_TIMEOUT_MS } from '../guards/guards.ts';
+import { openGuards } from '../guards/open-guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
 import { formatStatus } from './output.ts';
 import { readStatusReport, type StatusQuery } from './read-report.ts';

@@ -9,7 +9,8 @@ import { flattenDenial } from '../../text/denial.ts';
 import { dryRunByName, toCheckResult, formatDecision } from '../check/dry-run.ts';
 import { defineCommand, describeRetriedError } from '../command.ts';
 import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
-import { filterEffectiveGuards, openGuards } from '../guards/guards.ts';
+import { filterEffectiveGuards } from '../guards/guards.ts';
+import { openGuards } from '../guards/open-guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
 import { describeHealthProblem } from '../../decision/messages/causes.ts';
 

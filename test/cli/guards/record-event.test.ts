@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
-import { openGuards } from '../../../src/cli/guards/guards.ts';
+import { openGuards } from '../../../src/cli/guards/open-guards.ts';
 import type { GuardAccess } from '../../../src/cli/guards/access.ts';
 import { answerWith, FakeApiServer, object, status } from '../../kubernetes/api/fake-api-server.ts';
 import { captureOutput } from '../capture-output.ts';

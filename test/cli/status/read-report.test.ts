@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { openGuards } from '../../../src/cli/guards/guards.ts';
+import { openGuards } from '../../../src/cli/guards/open-guards.ts';
 import type { GuardAccess } from '../../../src/cli/guards/access.ts';
 import { readStatusReport } from '../../../src/cli/status/read-report.ts';
 import type { GuardReport } from '../../../src/cli/status/report.ts';
