@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
 import { QUIET, run } from './programs.ts';
 import { defer, getScope } from './scope.ts';
+import { UsageError } from './suite.ts';
 
 /** Quotes a word for a shell. */
 export const quote = (word: string): string => `'${word.replaceAll("'", String.raw`'\''`)}'`;
@@ -25,9 +26,11 @@ export async function pinContext(context: string): Promise<void> {
   await pin(await findProgram('kubectl'), ['--context', context]);
 }
 
-/** The same for the command in the variable KUBECTL, which may have arguments. */
-export async function pinKubectl(): Promise<void> {
+/** The same for the command in the variable KUBECTL, which may have arguments. `context` overrides theirs. */
+export async function pinKubectl(context: string | undefined): Promise<void> {
+  if (context === '') throw new UsageError('--context needs a name');
   const [name = '', ...words] = (process.env['KUBECTL'] || 'kubectl').trim().split(/\s+/);
+  if (context !== undefined) words.push('--context', context);
   await pin(resolve(await run('sh', ['-c', 'command -v "$0"', name], { cwd: process.cwd() })), words);
 }
 

@@ -7,8 +7,8 @@ import { buildPlan } from './plan.ts';
 import { Run } from './run.ts';
 import { Sites } from './site.ts';
 
-const USAGE = `npm run judge -- --seeds 1-30 [--parallel 2] [--command 'scripts/restore.sh NS NAME']
-npm run judge -- --measure ${[...MEASUREMENTS.keys()].join(',')} [--command ...]
+const USAGE = `npm run judge -- [--context NAME] --seeds 1-30 [--parallel 2] [--command 'scripts/restore.sh NS NAME']
+npm run judge -- [--context NAME] --measure ${[...MEASUREMENTS.keys()].join(',')} [--command ...]
 It needs a throwaway cluster: see test/restore-judge/README.md.`;
 
 interface Scenario {
@@ -42,6 +42,7 @@ async function plan(args: string[]): Promise<Plan> {
   const { values } = parseArgs({
     args,
     options: {
+      context: { type: 'string' },
       seeds: { type: 'string' },
       measure: { type: 'string' },
       parallel: { type: 'string', default: '2' },
@@ -50,7 +51,7 @@ async function plan(args: string[]): Promise<Plan> {
   });
   const parallel = parseCount('--parallel', values.parallel);
   const scenarios = parseScenarios(values.seeds, values.measure);
-  await pinKubectl();
+  await pinKubectl(values.context);
   const sites = new Sites(await Cluster.connect(), values.command);
   return {
     tasks: scenarios.map(({ name, run }) => ({ name, run: () => run(sites) })),
