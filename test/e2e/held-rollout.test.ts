@@ -28,6 +28,8 @@ let kv: StatefulEtcd;
 const missingImages = new Set<string>();
 /** True from Kubernetes 1.37 on. */
 let replacesUnreadyFirst: boolean;
+/** By this time, etcd-guard has waited long enough to report kv's rollout as held up. */
+let kvReportDueMs: number;
 let shell: RunbookShell;
 
 beforeAll(async () => {
@@ -42,6 +44,7 @@ beforeAll(async () => {
   await run('kubectl annotate etcdguard db kv etcd-guard.io/watch-until=2100-01-01T00:00:00Z');
   // Begun here, so that its 30 s pass together with those of db's rollout.
   await startStuckRollout();
+  kvReportDueMs = Date.now() + 35_000;
 }, 300_000);
 
 afterAll(async () => {
@@ -152,13 +155,14 @@ test("reports a rollout that is held up while etcd can't be reached, and its com
   await expect.poll(readStatus, PATIENT).toMatchObject(AT_REST);
 }, 400_000);
 
-// The test before has seen the report on a rollout that began later than this one.
 test('reports a rollout beside a replaced pod that is down only if the controller asks for the next pod', async () => {
   const { admin } = cluster.api;
+  const readKvStatus = async () => (await admin.get(GUARD.replace(/db$/, 'kv'))).status;
+  // Nothing signals that etcd-guard has decided against a report.
+  await delay(Math.max(0, kvReportDueMs - Date.now()));
   const refusals = await admin.list(`${EVENTS}?fieldSelector=involvedObject.name=kv,reason=FailedDelete`);
   expect(JSON.stringify(refusals).includes('kv-2')).toBe(!replacesUnreadyFirst);
-  const { status } = await admin.get(GUARD.replace(/db$/, 'kv'));
-  expect(status).toMatchObject({
+  await expect.poll(readKvStatus, PATIENT).toMatchObject({
     health: '2/3',
     reason: replacesUnreadyFirst ? 'NotAllVotersHealthy' : 'RolloutHeldQuorumAtRisk',
   });
