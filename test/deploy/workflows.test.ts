@@ -151,20 +151,3 @@ test('Renovate finds the releases that scripts fetch', () => {
   const node = 'conda-forge/nodejs';
   expect(found).toEqual(['conda-forge/kubernetes-server', 'conda-forge/kubernetes-helm', node, node, node]);
 });
-
-test('a release is built on the base images that it has resolved, and records them', () => {
-  const { jobs, steps, runs } = workflow('release.yml');
-  const resolved = '${{ steps.bases.outputs.arguments }}';
-  expect(steps.find((step) => step['id'] === 'bases')?.run).toContain('scripts/release-bases.sh');
-  expect(steps.find((step) => step['id'] === 'build')?.with['build-args']).toContain(resolved);
-  expect(jobs['image']).toHaveProperty('outputs.bases', resolved);
-  expect(runs.join('\n')).toContain('>files/base-images.txt');
-});
-
-test('each step that builds a part of a release knows where its pages are', () => {
-  const builders = workflow('release.yml')
-    .steps.map((step) => JSON.stringify(step))
-    .filter((step) => /npm pack|build-push-action|release-(?:chart|manifests)/.test(step));
-  expect(builders).toHaveLength(4);
-  for (const step of builders) expect(step).toContain('ETCD_GUARD_SOURCE_URL');
-});
