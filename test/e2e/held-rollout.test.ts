@@ -17,7 +17,7 @@ const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/db';
 const PODS = '/api/v1/namespaces/default/pods';
 const EVENTS = '/api/v1/namespaces/default/events';
 const PATIENT = { timeout: 90_000, interval: 500 };
-/** The pods have no volume, which any other reason outranks. */
+/** The pods have no volume. The status shows this reason only if there is no other. */
 const AT_REST = { reason: 'DataNotPersistent' };
 
 let cluster: GuardedCluster;
@@ -42,7 +42,7 @@ beforeAll(async () => {
   shell = await RunbookShell.open(api, db.etcd, inject('program'));
   // Reconcile every second instead of every 30.
   await run('kubectl annotate etcdguard db kv etcd-guard.io/watch-until=2100-01-01T00:00:00Z');
-  // Begun here, so that its 30 s pass together with those of db's rollout.
+  // Start this rollout here, so that its 30 s wait overlaps with that of db's rollout.
   await startStuckRollout();
   kvReportDueMs = Date.now() + 35_000;
 }, 300_000);

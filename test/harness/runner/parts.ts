@@ -11,7 +11,7 @@ import { InvalidSetting } from '../programs/provided.ts';
 import { MissingBinary, requireBinary } from '../programs/require-binary.ts';
 import { requireStallableDisk } from '../processes/stalled-disk.ts';
 
-/** Parts that are more than a program in the PATH; each throws if it is missing. */
+/** Checks for the parts that are not just a program in the PATH. Each throws if its part is missing. */
 const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
   kubernetes: () => findKubernetes('--quick'),
   'kube-controller-manager': async () => requireBinary('kube-controller-manager', await findKubernetes('--quick')),
@@ -165,7 +165,7 @@ export const NEEDS_OF_MAIN_JOB: Needs = ['auto-protect', 'claims', 'cluster-mode
     return [file, parts];
   });
 
-/** Those that run a second time, on the oldest Kubernetes that there is support for. */
+/** The files that run a second time, on the oldest supported Kubernetes. */
 export const NEEDS_ON_OLDEST: Needs = OLDEST.map((file) => [file, [...(NEEDS[file] ?? []), 'oldest kubernetes']]);
 
 /** Cached, because another lookup might retry a download. */
@@ -206,8 +206,8 @@ export async function findIncomplete(
 }
 
 /**
- * Leaves out of a project what can't run on this machine, file by file, and says so on stderr. With CI
- * set it leaves out nothing: there a missing part is a failure.
+ * Excludes the test files that can't run on this machine, and lists them on stderr. If CI is set, it excludes nothing,
+ * so a missing part fails the run.
  */
 export function leaveOutIncomplete(needs: Needs): Plugin {
   return {
