@@ -35,8 +35,8 @@ function parseMapping(text: string): { readonly mapping: Json | null; readonly e
   if (text.length > MAX_CONFIG_FILE_LENGTH) return { mapping: null, error: new Error('it is larger than 16 KiB') };
   const explain = (cause: unknown): Error => new Error(appendLikelyCause('it is not YAML', text, cause));
   try {
-    // etcd accepts repeated keys, and uses the last. The log level hides warnings.
-    const document = parseDocument(text, { logLevel: 'error', uniqueKeys: false });
+    // etcd takes a lone CR for a line break, and uses the last of repeated keys. The log level hides warnings.
+    const document = parseDocument(text.replaceAll(/\r\n?/g, '\n'), { logLevel: 'error', uniqueKeys: false });
     const [error] = document.errors;
     return { mapping: asRecord(document.toJS()), error: error === undefined ? null : explain(error) };
   } catch (error) {
