@@ -2,7 +2,7 @@
 export const PARTS = {
   clients: "what etcd's clients go through with no protection, a PDB, or etcd-guard",
   startup: 'how soon it is ready',
-  one: 'latency at one connection',
+  one: 'latency at one connection, and the cost of a start script',
   load: 'rate and latency at 1, 32 and 256 connections',
   apiserver: "deletions, evictions and a node's drain in the recommended installation",
   hang: 'reviews while one of five members hangs',

@@ -7,6 +7,8 @@ export interface ReviewedPod {
   readonly namespace?: string;
   /** Who deletes it; a person otherwise. */
   readonly user?: string;
+  /** An inline script that starts etcd; plain flags otherwise. */
+  readonly script?: string;
 }
 
 const IMAGE = 'registry.k8s.io/etcd:3.5.21-0';
@@ -52,7 +54,7 @@ export function deletionReview(reviewed: ReviewedPod): Buffer {
   return Buffer.from(JSON.stringify(review));
 }
 
-function pod({ name, app, namespace = 'default' }: ReviewedPod): unknown {
+function pod({ name, app, script, namespace = 'default' }: ReviewedPod): unknown {
   return {
     kind: 'Pod',
     apiVersion: 'v1',
@@ -91,12 +93,12 @@ function pod({ name, app, namespace = 'default' }: ReviewedPod): unknown {
       ],
       managedFields: managedFields(),
     },
-    spec: spec(name, app),
+    spec: spec(name, app, script),
     status: status(),
   };
 }
 
-function spec(name: string, app: string): unknown {
+function spec(name: string, app: string, script: string | undefined): unknown {
   return {
     volumes: [
       { name: 'data', persistentVolumeClaim: { claimName: `data-${name}` } },
@@ -124,7 +126,7 @@ function spec(name: string, app: string): unknown {
         },
       },
     ],
-    containers: [container()],
+    containers: [{ ...container(), ...(script !== undefined && { command: ['sh', '-c'], args: [script] }) }],
     restartPolicy: 'Always',
     terminationGracePeriodSeconds: 30,
     dnsPolicy: 'ClusterFirst',
@@ -161,7 +163,7 @@ function spec(name: string, app: string): unknown {
   };
 }
 
-function container(): unknown {
+function container(): object {
   return {
     name: 'etcd',
     image: IMAGE,

@@ -2,6 +2,7 @@ import type { Bench } from '../bench.ts';
 import type { Figures } from '../docs/results.ts';
 import { ONE_BY_ONE_COLUMNS, measureOneByOne, formatOneByOneCells, type OneByOne, type Timed } from '../one-by-one.ts';
 import { formatMs, noTarget, formatPerSecond, type PartResult, type Row, type Table } from '../result.ts';
+import { measureScriptedPod } from '../scripted-pod.ts';
 import { SHOTS } from '../stage.ts';
 
 type Measured = ReadonlyMap<Timed, OneByOne>;
@@ -16,7 +17,7 @@ export async function measureOne(bench: Bench): Promise<PartResult> {
   const loops = await measureOneByOne(stage, SHOTS, { turns, perTurn });
   const inTurn = await measureOneByOne(stage, SHOTS, { turns: (turns * perTurn) / 5, perTurn: 1 });
   return {
-    rows: [...buildRows(loops), buildInTurnRow(inTurn)],
+    rows: [...buildRows(loops), buildInTurnRow(inTurn), await measureScriptedPod(stage, bench.options.lengths)],
     tables: [
       buildTable(`One connection, ${perTurn} of each in turn`, loops),
       buildTable('One connection, one of each in turn', inTurn),
