@@ -54,21 +54,29 @@ const INTRODUCTION = `# Reasons
 <!-- Made from src/cli/explain by UPDATE_DOCS=1 npx vitest run --project unit test/cli/explain -->
 
 etcd-guard gives a one-word reason in its admission responses, Events, conditions, metrics and logs. Search this page for
-that word to see what it means and what to do about it. \`etcd-guard explain REASON\` prints the same text.
+that word to see what it means and what to do about it. \`etcd-guard explain REASON\` prints the full explanation.
 
 In the commands, replace words in capitals, such as NS and POD, with your own names.
 
 | seen in | reasons |
 |---|---|
 | REASON of \`kubectl get etcdguards\`, the most severe first | ${TROUBLE_LINKS.join(', ')} |
-| auto-protect's Events and alert | [${Object.keys(AUTO_PROTECT_REASONS).join(', ')}](auto-protect.md#events) |`;
+| auto-protect's Events and alert | [${Object.keys(AUTO_PROTECT_REASONS).join(', ')}](auto-protect.md#an-etcd-cluster-is-not-protected) |`;
 
 type Explanation = (typeof EXPLANATIONS)[number];
 
-/** The reasons that begin with one of these words share most of their text, and get one section. */
-const FAMILIES = ['NotInForce', 'RolloutHeld'];
-
-const NO_ACTION = /^Nothing\. ?/;
+/** Other rows have only the first sentence of the meaning. For these, the rest is a limit or explains the next step. */
+const EXPLAINED_IN_FULL = new Set([
+  'CertificatesNotChecked',
+  'DataNotPersistent',
+  'ExemptCaller',
+  'NoEtcdInName',
+  'NotAsked',
+  'NotInForceNotAsked',
+  'UnverifiableAllowed',
+  'VotersLost',
+  'WouldDeny',
+]);
 
 const REASONS_ON_PAGE = EXPLAINED_REASONS.filter((reason) => !(reason in AUTO_PROTECT_REASONS));
 
@@ -81,100 +89,34 @@ function getSource(reason: string): string {
   return listExplanations(reason)[0]?.source ?? 'answers and Events';
 }
 
-function getFamily(reason: string): string | undefined {
-  return FAMILIES.find((prefix) => reason !== prefix && reason.startsWith(prefix));
-}
-
-function isDenial(reason: string): boolean {
-  return listExplanations(reason).every(({ denialKinds }) => denialKinds.length > 0);
-}
-
-function needsNoAction(reason: string): boolean {
-  return listExplanations(reason).every(({ next }) => next.every((step) => NO_ACTION.test(step)));
-}
-
 /** Names the source only if it is not the one that the section's heading names. */
 function formatOutcome({ reason, outcome }: Explanation): string {
   return outcome.replace(` (${getSource(reason)})`, '');
 }
 
 /** A row has no heading, so a reason's first row gets the anchor that links expect. */
-function formatFirstCell(explanation: Explanation, text = explanation.reason): string {
+function formatFirstCell(explanation: Explanation): string {
   const { reason } = explanation;
-  return listExplanations(reason)[0] === explanation ? `<a id="${reason.toLowerCase()}"></a>${text}` : text;
+  return listExplanations(reason)[0] === explanation ? `<a id="${reason.toLowerCase()}"></a>${reason}` : reason;
 }
 
-function formatDenials(reasons: readonly string[]): readonly string[] {
-  if (reasons.length === 0) return [];
-  const rows = reasons
-    .flatMap(listExplanations)
-    .map((one) => [formatFirstCell(one, linkTo(one.reason, 'refused.md')), formatOutcome(one)]);
-  return [
-    'These reasons deny a request. Each links to the causes and next steps for its denial messages.',
-    renderTable(['reason', 'result'], rows),
+function formatRow(explanation: Explanation): readonly string[] {
+  const { reason, meaning, denialKinds, next } = explanation;
+  const [firstSentence = ''] = meaning.split(/(?<=\.) /);
+  const cells = [
+    formatFirstCell(explanation),
+    formatOutcome(explanation),
+    EXPLAINED_IN_FULL.has(reason) ? meaning : firstSentence,
+    denialKinds.length > 0 ? `See ${linkTo(reason, 'refused.md')}.` : addLinks(next.join('<br>')),
   ];
-}
-
-function formatHarmless(reasons: readonly string[]): readonly string[] {
-  if (reasons.length === 0) return [];
-  const rows = reasons.flatMap(listExplanations).map((one) => {
-    const remarks = one.next.map((step) => addLinks(step.replace(NO_ACTION, '')));
-    return [formatFirstCell(one), formatOutcome(one), [one.meaning, ...remarks].join(' ').trim()];
-  });
-  return ['These reasons need no action:', renderTable(['reason', 'result', 'meaning'], rows)];
-}
-
-function splitSentences({ meaning }: Explanation): readonly string[] {
-  return meaning.split(/(?<=\.) /);
-}
-
-/** Prints what all reasons of the family say once, and the rest in a table. */
-function formatFamily(prefix: string): readonly string[] {
-  const members = EXPLANATIONS.filter(({ reason }) => getFamily(reason) === prefix);
-  const findShared = (list: (one: Explanation) => readonly string[]) =>
-    [...new Set(members.flatMap(list))].filter((text) => members.every((one) => list(one).includes(text)));
-  const sentences = findShared(splitSentences);
-  const steps = findShared(({ next }) => next);
-  const rows = members.map((one) => [
-    formatFirstCell(one),
-    splitSentences(one)
-      .filter((sentence) => !sentences.includes(sentence))
-      .join(' '),
-    addLinks(one.next.filter((step) => !steps.includes(step)).join(' ')),
-  ]);
-  return [
-    `### Reasons that begin with ${prefix}`,
-    ...new Set(members.map((one) => `_${formatOutcome(one)}_`)),
-    renderTable(['reason', 'meaning', 'what to do'], rows),
-    ...(sentences.length + steps.length > 0
-      ? ['For each of these reasons:', formatBullets([...sentences, ...steps])]
-      : []),
-  ];
-}
-
-function formatReason(reason: string): readonly string[] {
-  const parts = listExplanations(reason).flatMap((one) => [
-    `_${formatOutcome(one)}_`,
-    one.meaning,
-    formatBullets(one.next),
-  ]);
-  return [`### ${reason}`, ...parts];
+  return cells.map((cell) => cell.replaceAll('|', String.raw`\|`));
 }
 
 function formatSource(source: string): readonly string[] {
-  const reasons = REASONS_ON_PAGE.filter((reason) => getSource(reason) === source);
-  const others = reasons.filter((reason) => !isDenial(reason));
-  const sections = others
-    .filter((reason) => !needsNoAction(reason))
-    .map((reason) => {
-      const family = getFamily(reason);
-      return (family === undefined ? formatReason(reason) : formatFamily(family)).join('\n\n');
-    });
+  const explanations = REASONS_ON_PAGE.filter((reason) => getSource(reason) === source).flatMap(listExplanations);
   return [
     `## In the ${source}`,
-    ...formatDenials(reasons.filter(isDenial)),
-    ...formatHarmless(others.filter(needsNoAction)),
-    ...new Set(sections),
+    renderTable(['reason', 'result', 'meaning', 'next step'], explanations.map(formatRow)),
   ];
 }
 
@@ -185,7 +127,7 @@ test('docs/reasons.md says what explain says, or links to it', async () => {
 });
 
 test('docs/reasons.md has exactly one anchor for each reason', async () => {
-  const anchors = (await read('reasons.md')).toLowerCase().match(/(?<=^### )\w+$|(?<=<a id=")\w+/gm) ?? [];
+  const anchors = (await read('reasons.md')).toLowerCase().match(/(?<=<a id=")\w+/g) ?? [];
   expect(anchors.toSorted()).toEqual(REASONS_ON_PAGE.map((reason) => reason.toLowerCase()).toSorted());
 });
 
@@ -205,12 +147,11 @@ test('docs/refused.md says what explain says about each refusal', async () => {
   expect(await readPart('refused.md', /(?<=-->\n\n).*(?=\n\n## While)/s, made)).toBe(made);
 });
 
-test('docs/auto-protect.md says what explain says about unprotected etcds', async () => {
+test('docs/auto-protect.md lists the reasons why an etcd cluster is not protected', async () => {
   const made = EXPLANATIONS.filter(({ outcome }) => outcome === 'not protected (auto-protect)')
-    .map(({ reason, meaning, next }) => `| \`${reason}\` | ${meaning} | ${addLinks(next.join(' '))} |\n`)
-    .join('');
-  const rows = /(?<=\| next step \|\n.+\n)(?:\|.+\n)+/;
-  expect(await readPart('auto-protect.md', rows, made)).toBe(made);
+    .map(({ reason }) => `\`${reason}\``)
+    .join(', ');
+  expect(await readPart('auto-protect.md', /(?<=-->\n\n).+/, made)).toBe(made);
 });
 
 test('docs/repair.md replaces a member by the same commands, in the same order', async () => {
