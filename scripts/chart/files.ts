@@ -88,16 +88,19 @@ function renderValuesYaml(values: readonly ResolvedValue[]): string {
   return lines.join('\n');
 }
 
+/** The values that the chart's README lists. `helm show values` describes all of them. */
+const MAIN_VALUES = /^(?:mode|image\.(?:repository|tag)|imagePullSecrets|autoProtect\..+|monitoring\.enabled)$/;
+
 function renderValuesTable(values: readonly ResolvedValue[]): string {
   return renderTable(
     ['value', 'default', 'what it is for'],
-    values.map(({ name, description, defaultValue }) => [
-      `\`${name}\``,
-      typeof defaultValue === 'object' && JSON.stringify(defaultValue).length > 60
-        ? '[values.yaml](values.yaml)'
-        : `\`${JSON.stringify(defaultValue)}\``,
-      description,
-    ]),
+    values
+      .filter(({ name }) => MAIN_VALUES.test(name))
+      .map(({ name, description, defaultValue }) => [
+        `\`${name}\``,
+        `\`${JSON.stringify(defaultValue)}\``,
+        description,
+      ]),
   );
 }
 
