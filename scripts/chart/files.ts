@@ -89,7 +89,7 @@ function renderValuesYaml(values: readonly ResolvedValue[]): string {
 }
 
 /** The values that the chart's README lists. `helm show values` describes all of them. */
-const MAIN_VALUES = /^(?:mode|image\.(?:repository|tag)|imagePullSecrets|autoProtect\..+|monitoring\.enabled)$/;
+const MAIN_VALUES = /^(?:mode|image\.(?:repository|tag)|imagePullSecrets|autoProtect\..+|monitoring\..+)$/;
 
 function renderValuesTable(values: readonly ResolvedValue[]): string {
   return renderTable(
