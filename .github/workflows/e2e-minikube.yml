@@ -97,7 +97,7 @@ jobs:
           - name: repairs 1
             repairs: interrupted earlier volumes credentials silent split pull passwordless deleted
           - name: repairs 2
-            repairs: crashing unannounced stale killed previous hook tools quota recovery
+            repairs: crashing unannounced stale killed previous latest hook guessed tools quota recovery
           - name: repairs 3
             repairs: snapshot members wal replaced colleague ordered missing digests context
           - name: release
