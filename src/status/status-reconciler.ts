@@ -330,15 +330,19 @@ export class StatusReconciler {
     state.lastViewSummary = summarizeView(roundResult.view);
     state.unprotectedPodCount = guard.suspended === true ? 0 : (protectionGap?.pods?.length ?? 0);
     onObserved(guard, toClusterMetrics(resolved, roundResult.view, status));
-    const trial = advanceTrial(parseTrialRecord(object), status.lastCheckTime, {
-      mode,
-      replicaStartedAtMs: this.#startedAtMs,
-      receivesReviews: protectionGap === null || protectionGap.pods !== undefined,
-      lastCheckTime: resolved.storedStatus.lastCheckTime,
-      maxSilenceMs: getMaxSilenceMs(this.#states.size),
-    });
+    const trial = this.#advanceTrial(resolved, status.lastCheckTime, protectionGap);
     await this.#writeStatus(resolved, { status: withMode(status, mode), trial }, roundResult, state);
     await this.#writeToPods(resolved, roundResult, state);
+  }
+
+  #advanceTrial({ object, storedStatus }: ResolvedGuard, now: string, gap: ProtectionGap | null): TrialRecord | null {
+    return advanceTrial(parseTrialRecord(object), now, {
+      mode: this.#context.mode,
+      replicaStartedAtMs: this.#startedAtMs,
+      receivesReviews: gap === null || gap.pods !== undefined,
+      lastCheckTime: storedStatus.lastCheckTime,
+      maxSilenceMs: getMaxSilenceMs(this.#states.size),
+    });
   }
 
   /** Checks the pods' StatefulSets, Services and claims. A failed read leaves the stored condition as it is. */

@@ -47,7 +47,7 @@ function findCommand(heading: string, start: string): string {
 
 async function pasteKubectl(command: string): Promise<string> {
   const { exitCode, stdout, stderr } = await api.kubectl(...command.replaceAll("'", '').split(' ').slice(1));
-  expect(exitCode, stderr).toBe(0);
+  expect({ exitCode, stderr }).toMatchObject({ exitCode: 0 });
   return stdout;
 }
 

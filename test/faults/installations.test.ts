@@ -282,10 +282,11 @@ function editEtcd(fields: Partial<Container>, ...sidecars: readonly Container[])
   };
 }
 
+const mount = (name: string, readOnly = false) => ({ name, mountPath: `/${name}`, readOnly });
+
 describe('on a lost node, with an unknown directory', () => {
   const HIDDEN = { ...PLAIN, source: 'secret', accident: 'lostNode' } as const;
   const run = (script: string) => editEtcd({ command: ['sh', '-c', script] });
-  const mount = (name: string, readOnly = false) => ({ name, mountPath: `/${name}`, readOnly });
   const addLookAlike = (volume: string) => editEtcd({}, { name: 'etcd-wrapper', volumeMounts: [mount(volume)] });
   const deleteSpare = edit(PVC, 'spare', { metadata: { deletionTimestamp: '2026-03-04T05:06:07Z' } });
 

@@ -86,13 +86,13 @@ describe.each([
   });
 });
 
-describe('if the only member within reach can not be read', () => {
-  function loseSandbox(): World {
-    const world = new World({ silent: ['kv-0'], hasNoScratchPod: true });
-    for (const pod of ['kv-1', 'kv-2']) world.loseNode(pod);
-    return world;
-  }
+function loseSandbox(): World {
+  const world = new World({ silent: ['kv-0'], hasNoScratchPod: true });
+  for (const pod of ['kv-1', 'kv-2']) world.loseNode(pod);
+  return world;
+}
 
+describe('if the only member within reach can not be read', () => {
   test.each([LIST, FROM_MEMBER])('%j prints how to get it read, and no deletion', async (task) => {
     const { said } = await runCommand(loseSandbox(), task);
     expect(said).toMatch(/kv-0 was not read and may be empty.*permission to create pods.*--snapshot FILE/s);

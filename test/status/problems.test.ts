@@ -493,6 +493,7 @@ describe('PVCs', () => {
     changeSpec({ policy: { deletionProtection: true } });
     for (const pod of PODS) api.put(claimObject(`data-${pod}`, { terminating: true }));
     await advance(INTERVAL_MS);
+    expect(findCondition('DeletionProtected')).toMatchObject({ status: 'False', reason: 'ClaimTerminating' });
     await expectShownEverywhere('DeletionProtected', 'keeps nothing');
   });
 

@@ -93,10 +93,14 @@ export function formatTrials(
 }
 
 function listRows({ wouldDeny = [], wouldTransfer }: TrialRecord): readonly (readonly string[])[] {
-  const toRow = (action: string, kind: string, { count, lastTime, lastObject, lastCaller }: TrialTally) =>
-    [action, `${count}`, formatTime(lastTime), `${kind.toLowerCase()}/${lastObject}`, lastCaller].map(toSingleLine);
   return [
     ...wouldDeny.map((denial) => toRow(`deny (${denial.reason})`, denial.kind, denial)),
     ...(wouldTransfer === undefined ? [] : [toRow('transfer leadership', 'Pod', wouldTransfer)]),
   ];
+}
+
+function toRow(action: string, kind: string, { count, lastTime, lastObject, lastCaller }: TrialTally): string[] {
+  return [action, `${count}`, formatTime(lastTime), `${kind.toLowerCase()}/${lastObject}`, lastCaller].map(
+    toSingleLine,
+  );
 }

@@ -2,7 +2,7 @@ import type { Advice } from '../../text/denial.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import { findRemainingVoters, isLeader, type ClusterView, type MemberView } from '../cluster-view.ts';
 import type { MemberSetup, TemplateUpdate } from '../member-setup.ts';
-import type { Evidence, PodFacts } from '../situation.ts';
+import type { Evidence, Guard, PodFacts } from '../situation.ts';
 import { formatEtcdctl } from './etcdctl.ts';
 import { formatGuardCommand } from './guard-command.ts';
 import { formatRepairLink } from './repair-page.ts';
@@ -30,8 +30,9 @@ export const ON_DELETE_PATCH = '{"spec":{"updateStrategy":{"type":"OnDelete","ro
  * returns `text` with a pointer to the steps instead.
  */
 export function buildReplaceAdvice(text: string, member: MemberView | undefined, context: ReplaceContext): Advice {
+  const [guard] = context.situation.guards;
   const plan = member && planReplacement(member, context);
-  if (plan) return [`${text}${formatCaveats(plan)}`, formatReplacement(plan, context)];
+  if (guard && plan) return [`${text}${formatCaveats(plan)}`, formatReplacement(plan, guard, context)];
   return [`${text}: ${pointToReplacement(member?.pods ?? [], context.situation)}`];
 }
 
@@ -50,8 +51,8 @@ function formatCaveats({ needsMemberAdd, needsStateVariable }: ReplacementPlan):
   return caveats.length === 0 ? '' : ` (${caveats.join('; ')})`;
 }
 
-function formatReplacement(plan: ReplacementPlan, { situation, view }: ReplaceContext): string {
-  const { guard, member, pod, claims, healthyPod, needsMemberAdd, templateChanges } = plan;
+function formatReplacement(plan: ReplacementPlan, guard: Guard, { situation, view }: ReplaceContext): string {
+  const { member, pod, claims, healthyPod, needsMemberAdd, templateChanges } = plan;
   const etcdctl = (args: string): string => formatEtcdctl(situation, healthyPod, args);
   const kubectl = (args: KubectlArgs): string =>
     ['kubectl', '-n', guard.namespace, ...args].map(quoteForShell).join(' ');
@@ -75,14 +76,13 @@ function formatReplacement(plan: ReplacementPlan, { situation, view }: ReplaceCo
 
 /** Returns the values that the replacement command is built from, or null if any of them is unknown. */
 function planReplacement(member: MemberView, { situation, view, templateUpdate }: ReplaceContext) {
-  const [guard] = situation.guards;
   const pod = situation.pods.find(({ name }) => name === member.pods[0]);
   const healthyPod = view && findPodForEtcdctl(member, view);
-  if (!guard || !pod?.setup?.rejoin || !healthyPod) return null;
+  if (!pod?.setup?.rejoin || !healthyPod) return null;
   if (!isAddable(member) || !areClaimsRecreated(pod, situation.pods)) return null;
   const { claims, rejoin } = pod.setup;
   const templateChanges = rejoin.needsStateVariable ? planInitialClusterStateChange(pod.setup, templateUpdate) : [];
-  return templateChanges && { ...rejoin, guard, member, pod: pod.name, claims, healthyPod, templateChanges };
+  return templateChanges && { ...rejoin, member, pod: pod.name, claims, healthyPod, templateChanges };
 }
 
 /**

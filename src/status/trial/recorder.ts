@@ -132,8 +132,9 @@ export class TrialRecorder {
   }
 }
 
+const fit = (text: string): string => truncateLine(text, TRIAL_LIMITS.textLength);
+
 function toEntry({ kind, name, uid }: ObjectReference, { outcome, caller }: TrialIncident): TrialEntry {
-  const fit = (text: string): string => truncateLine(text, TRIAL_LIMITS.textLength);
   // An eviction whose review failed has no UID.
   return { outcome, kind, name: fit(name), uid: fit(uid || name), caller: fit(caller), atMs: Date.now() };
 }

@@ -169,10 +169,15 @@ function reportDecision(
   context.recordDecision?.({ ...getRecordFields(request), guard, decision, reason, message });
   if (audited) reportAudited(request, { guard: guard.name, reason, message, involvedObjects }, context);
   else for (const event of buildPodEvents(request, result, outcome)) context.recordEvent(event);
-  if (result.wouldTransfer === true) {
-    const { user, dryRun } = request;
-    context.recordIncident?.({ outcome: { kind: 'transfer' }, involvedObjects, caller: user.name, dryRun });
-  }
+  if (result.wouldTransfer === true) reportSkippedTransfer(request, result, context);
+}
+
+function reportSkippedTransfer(
+  { user, dryRun }: GuardedRequest,
+  { involvedObjects }: ReviewResult,
+  { recordIncident }: PodHandlerContext,
+): void {
+  recordIncident?.({ outcome: { kind: 'transfer' }, involvedObjects, caller: user.name, dryRun });
 }
 
 function reportAudited(

@@ -143,6 +143,8 @@ const NIGHTLY = [
   'integration/terminal',
   // e2e/rollback and e2e/helm-uninstall cover the latest release; this one starts from the first.
   'e2e/installation',
+  // It takes minutes, and the unit tests of test/status/trial cover the record.
+  'e2e/trial',
 ].map((name) => `test/${name}.test.ts`);
 
 /** The files that this run does not include. */

@@ -56,11 +56,11 @@ async function admitOnly(etcd: RepairedEtcd, pattern: RegExp, rejectedImage: str
 /** The kubelet reports InspectFailed for an invalid name, and Pulling before it contacts a registry. */
 async function checkStoppedWithoutPull({ cluster, path }: RepairedEtcd): Promise<void> {
   const events = await cluster.list<CoreV1Event>(`${path}/events`);
-  const reasons = events
-    .filter(({ message = '' }) => /stopped-by-restore|0{64}/.test(message))
-    .map(({ reason }) => reason);
-  assert.ok(!reasons.includes('Pulling'), 'a kubelet has tried to pull the image that stops etcd');
-  assert.ok(reasons.includes('InspectFailed'), 'no kubelet has reported an invalid image name');
+  const reasons = new Set(
+    events.filter(({ message = '' }) => /stopped-by-restore|0{64}/.test(message)).map(({ reason }) => reason),
+  );
+  assert.ok(!reasons.has('Pulling'), 'a kubelet has tried to pull the image that stops etcd');
+  assert.ok(reasons.has('InspectFailed'), 'no kubelet has reported an invalid image name');
 }
 
 export const digests: Scenario = {

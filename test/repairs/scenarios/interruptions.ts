@@ -118,6 +118,8 @@ export const previous: Scenario = {
   },
 };
 
+const inDirectory = (name: string): string[] => ['--', `--data-dir=/var/lib/etcd/${name}`];
+
 export const latest: Scenario = {
   name: 'latest',
   summary: 'restores by the latest release are finished and undone, also in a wrong directory',
@@ -126,7 +128,6 @@ export const latest: Scenario = {
     const release = new Restore(etcd, terminal, await checkOutWithPackages(LATEST_RELEASE));
     // With two candidates, only the markers show which directory a restore has used.
     const script = 'if [ -d /var/lib/etcd/old ]; then export ETCD_DATA_DIR=/var/lib/etcd/old; fi; exec etcd';
-    const inDirectory = (name: string): string[] => ['--', `--data-dir=/var/lib/etcd/${name}`];
     const fault = FAIL_LAST_SWAP;
     await install(etcd, {
       sidecar: true,

@@ -121,23 +121,23 @@ describe('a switch', () => {
   });
 });
 
+async function stayDown(): Promise<void> {
+  holder?.reconciler.stop();
+  await advance(200_000);
+}
+
+async function runOlderVersion(): Promise<void> {
+  holder?.reconciler.stop();
+  world.api.merge('EtcdGuard', 'etcd', { status: { lastCheckTime: new Date().toISOString() } });
+}
+
+async function unlabelNamespace(): Promise<void> {
+  world.api.merge('Namespace', 'default', { metadata: { labels: null } });
+  await advance(5_000);
+  world.api.put(namespaceObject('default'));
+}
+
 describe('a time without recording', () => {
-  async function stayDown(): Promise<void> {
-    holder?.reconciler.stop();
-    await advance(200_000);
-  }
-
-  async function runOlderVersion(): Promise<void> {
-    holder?.reconciler.stop();
-    world.api.merge('EtcdGuard', 'etcd', { status: { lastCheckTime: new Date().toISOString() } });
-  }
-
-  async function unlabelNamespace(): Promise<void> {
-    world.api.merge('Namespace', 'default', { metadata: { labels: null } });
-    await advance(5_000);
-    world.api.put(namespaceObject('default'));
-  }
-
   test.each([
     ['etcd-guard was down', 'audit', stayDown],
     ['etcd-guard was down', 'enforce', stayDown],
