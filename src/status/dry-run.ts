@@ -1,5 +1,6 @@
 import { createDeadline } from '../webhook/admission/deadline.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
+import type { Mode } from '../webhook/admission/mode.ts';
 import { reviewPodRequest } from '../webhook/admission/review.ts';
 import { parsePodSnapshot, type PodSnapshot } from '../pods/pod.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
@@ -127,13 +128,15 @@ export interface DryRunOptions {
   readonly timeoutMs?: number | undefined;
   /** Who makes the request. The default is a user that no policy names. */
   readonly user?: Caller;
+  /** In audit mode, the messages don't say that a pod is kept. */
+  readonly mode?: Mode;
 }
 
 /** Runs the webhook's review of a delete or eviction locally, as a dry run. */
 export async function reviewLocally(
   pod: PodSnapshot,
   operation: Operation,
-  { source, timeoutMs = DEFAULT_REVIEW_TIMEOUT_MS, user = { name: '', groups: [] } }: DryRunOptions,
+  { source, timeoutMs = DEFAULT_REVIEW_TIMEOUT_MS, user = { name: '', groups: [] }, mode = 'enforce' }: DryRunOptions,
 ): Promise<DryRunResult & { readonly reason: Reason }> {
   const { namespace, name } = pod;
   const request = {
@@ -148,7 +151,7 @@ export async function reviewLocally(
     gracePeriodSeconds: null,
   };
   const deadline = createDeadline(timeoutMs, performance.now(), () => performance.now());
-  const context = { guards: source, nowMs: () => Date.now() };
+  const context = { guards: source, mode, nowMs: () => Date.now() };
   const { verdict, guard, view } = await reviewPodRequest(request, context, deadline);
   const { kind: decision, reason, message, warnings } = verdict;
   const successor = verdict.kind === 'allow' && verdict.successor;

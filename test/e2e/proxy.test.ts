@@ -74,7 +74,11 @@ describe('an API server behind a proxy', () => {
     return { theirs: theirs.exitCode, ours: ours.exitCode, said: ours.stderr };
   }
 
-  const FINE = { theirs: 0, ours: 0, said: 'etcd-guard: no EtcdGuard in any namespace\n' };
+  const FINE = {
+    theirs: 0,
+    ours: 0,
+    said: 'etcd-guard: no EtcdGuard in any namespace (the record of a trial is deleted with its EtcdGuard)\n',
+  };
 
   test.each(['HTTPS_PROXY', 'https_proxy'])(
     'is reached through the proxy in %s, by kubectl and by etcd-guard',

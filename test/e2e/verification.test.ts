@@ -63,7 +63,7 @@ describe('etcd-guard status', { timeout: 180_000 }, () => {
       stdout: expect.stringMatching(
         /Turn on autoProtect\.secrets, or run: .*init etcd -n locked \| kubectl apply -f -/,
       ),
-      stderr: 'etcd-guard: no EtcdGuard in any namespace\n',
+      stderr: 'etcd-guard: no EtcdGuard in any namespace (the record of a trial is deleted with its EtcdGuard)\n',
     });
     expect(JSON.parse(await readOutput(GUARD_USER, '-A', '-o', 'json'))).toMatchObject({
       items: [],

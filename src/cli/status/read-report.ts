@@ -116,7 +116,8 @@ async function readFromEtcd(
   snapshot: GuardSnapshot,
   { guardAccess, via, timeoutMs }: ReadContext,
 ): Promise<GuardReport> {
-  const observation = await observe(snapshot, { source: guardAccess.source, timeoutMs });
+  const mode = getRecordedMode(parseGuardStatus(snapshot.object)) ?? 'enforce';
+  const observation = await observe(snapshot, { source: guardAccess.source, timeoutMs, mode });
   if (via !== 'auto' || !isUnreachable(observation) || !hasRecordedStatus(snapshot))
     return buildGuardReport(withRecordedMode(observation));
   // The members may be healthy and just unreachable from this machine, so hide the verdicts that depend on their

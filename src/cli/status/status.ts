@@ -44,7 +44,9 @@ async function describeNoGuards({ name, selector, namespace }: StatusQuery, guar
   if (await isNamespaceMissing(namespace, guards)) return `there is no namespace ${namespace} (-A for all)`;
   const where = namespace === null ? 'in any namespace' : `in namespace ${namespace} (-A for all)`;
   if (selector !== undefined) return `no EtcdGuard with the labels '${selector}' ${where}`;
-  return name === null ? `no EtcdGuard ${where}` : `no EtcdGuard '${name}' ${where}`;
+  if (name !== null) return `no EtcdGuard '${name}' ${where}`;
+  // With -A this is the report of a trial, in which the only etcd cluster may have been deleted.
+  return `no EtcdGuard ${where}${namespace === null ? ' (the record of a trial is deleted with its EtcdGuard)' : ''}`;
 }
 
 /** True if the namespace does not exist. False if that is unknown, as with guards from files. */
