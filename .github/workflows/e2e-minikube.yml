@@ -95,7 +95,7 @@ jobs:
           - name: judge
             cluster: judge
           - name: repairs 1
-            repairs: interrupted earlier volumes credentials silent split pull passwordless deleted
+            repairs: interrupted earlier volumes credentials terminating silent split pull passwordless deleted
           - name: repairs 2
             repairs: crashing unannounced stale killed previous latest hook guessed tools quota recovery
           - name: repairs 3

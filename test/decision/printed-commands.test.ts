@@ -207,22 +207,22 @@ describe('the printed command that replaces a member', () => {
     [
       'starts no rollout, and replaces the outdated pod before its PVC',
       { env: NEW },
-      [HOLD, STATE, REMOVE, POD, CLAIM, ADD, POD],
+      [HOLD, STATE, REMOVE, POD, CLAIM, POD, ADD],
     ],
     [
       'leaves the template alone when it already has the state existing',
       { container: { command: ['etcd', '--initial-cluster-state=existing'] } },
-      [REMOVE, CLAIM, ADD, POD],
+      [REMOVE, CLAIM, POD, ADD],
     ],
     [
       'needs no partition if the strategy has none',
       { statefulSet: withStrategy({ type: 'RollingUpdate' }) },
-      [HOLD, STATE, REMOVE, POD, CLAIM, ADD, POD],
+      [HOLD, STATE, REMOVE, POD, CLAIM, POD, ADD],
     ],
     [
       'deletes the PVC of the WAL, too',
       { env: { ETCD_WAL_DIR: '/wal/etcd' } },
-      [HOLD, STATE, REMOVE, POD, CLAIM.replace('data-c', 'data-c|wal-c'), ADD, POD],
+      [HOLD, STATE, REMOVE, POD, CLAIM.replace('data-c', 'data-c|wal-c'), POD, ADD],
     ],
     ["leaves member add to Bitnami's script", { container: BITNAMI }, [REMOVE, CLAIM, POD]],
     [

@@ -109,6 +109,9 @@ describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
     const replace = async (): Promise<boolean> => (await shell.run(commands, '')).exitCode === 0;
     await until('the member is replaced', replace, { timeoutMs: 60_000 });
     await shell.close();
+    await until('the new member runs', () => db.etcd.member(name).id !== id, { timeoutMs: HANGS_MS });
+    await db.etcd.waitHealthy();
+    await api.admin.patch(`${STATEFUL_SETS}/db`, { spec: { updateStrategy: { type: 'RollingUpdate' } } });
     await db.waitForRollout();
     expect(db.etcd.member(name).id).not.toBe(id);
     expect(await db.etcd.get('before')).toBe('kept');

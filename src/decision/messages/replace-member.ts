@@ -69,8 +69,9 @@ function formatReplacement(plan: ReplacementPlan, guard: Guard, { situation, vie
     // An image that adds the member by itself must not get a new pod on the old volume.
     ...(needsMemberAdd && templateChanges.length > 0 ? [deletePod] : []),
     kubectl(['delete', 'pvc', ...claims, '--wait=false']),
-    ...(needsMemberAdd ? [etcdctl(add)] : []),
     deletePod,
+    // Last, or a restarting container could join on the volume that is being deleted.
+    ...(needsMemberAdd ? [etcdctl(add)] : []),
   ].join(' && ');
 }
 

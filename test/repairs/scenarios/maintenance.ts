@@ -91,6 +91,29 @@ export const members: Scenario = {
   },
 };
 
+/** Each pause is long enough for a crashing container to start again. */
+function addPauses(commands: string): string {
+  return commands.replaceAll('&&', '&& sleep 20 &&');
+}
+
+export const terminating: Scenario = {
+  name: 'terminating',
+  summary: 'a member whose PVC is Terminating is replaced slowly',
+  keeps: ['first'],
+  async run(site) {
+    const { etcd, page } = site;
+    await install(etcd);
+    await transferLeadership(etcd, VIA);
+    await etcd.breakGlass('pvc', 'data-etcd-2');
+    await etcd.kubectl('delete', 'pvc', 'data-etcd-2', '--wait=false');
+    await page.follow('prepare');
+    await page.repeat('remove', { VIA, ID: await etcd.readMemberId('etcd-2') });
+    const words = { VIA, POD: 'etcd-2', PVC: 'data-etcd-2', URL: etcd.getPeerUrl('etcd-2') };
+    await page.follow('add', words, { edit: addPauses });
+    await resumeUpdates(site);
+  },
+};
+
 /** There is no terminal to type the passwords on. */
 function avoidPrompts(commands: string): string {
   return commands.replace('root user passwd', 'root:first user passwd --interactive=false');
