@@ -27,6 +27,7 @@ import {
   webhookObject,
 } from '../fakes/kubernetes-objects.ts';
 import type { Mode } from '../../src/webhook/admission/mode.ts';
+import { PROMISE } from '../harness/guard/promises.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const SERVICE = { kind: 'Service', metadata: { name: 'peers', namespace: 'default' } };
@@ -146,6 +147,10 @@ async function expectShownEverywhere(type: string, text: string): Promise<void> 
 
 /** Returns the notes of `etcd-guard status`, and expects the status page's observation to have the stored reason. */
 async function readNotes(): Promise<string> {
+  return (await readReports()).flatMap(({ notes }) => notes).join('\n');
+}
+
+async function readReports() {
   const resolved = await reader.resolve(api.at('EtcdGuard', 'etcd'), () => 1_000);
   const lostClaims = await readLostClaims(resolved);
   const snapshot = buildGuardSnapshot({ ...resolved, lostClaims, namespaceGuards: [], protectionGap: null });
@@ -162,7 +167,7 @@ async function readNotes(): Promise<string> {
     close: () => undefined,
   };
   const { guards } = await readStatusReport(access, { name: 'etcd', namespace: null, via: 'auto' });
-  return guards.flatMap(({ notes }) => notes).join('\n');
+  return guards;
 }
 
 async function holdRollout(): Promise<void> {
@@ -177,6 +182,15 @@ async function listAlarmSamples(): Promise<readonly string[]> {
   const samples = body.matchAll(/^etcdguard_cluster_alarm\{.*alarm="(\w+)".* (\d)$/gm);
   return Array.from(samples, ([, alarm, value]) => `${alarm} ${value}`);
 }
+
+test('in audit mode, the verdicts in the JSON of status promise nothing', async () => {
+  etcd.stop('etcd-1');
+  await advance(INTERVAL_MS);
+  expect(JSON.stringify(await readReports())).toMatch(PROMISE);
+  reconciler.stop();
+  await start('audit');
+  expect(JSON.stringify(await readReports())).not.toMatch(PROMISE);
+});
 
 describe('a rollout', () => {
   test('is no longer reported as held up after a switch to audit mode', async () => {
