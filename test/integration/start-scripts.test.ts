@@ -101,8 +101,9 @@ test.each(SHELLS)(
       if (location.kind === 'unknown') continue;
       const { snap } = location.layout;
       const library = location.kind === 'certain' || isMounted ? OVERRIDING_LIBRARY : '';
+      // A script's only path is a guess even if it never reaches etcd. No files then confirm it.
       const wrong = runScript(shell, given, library).find(
-        (real) => join('/volumes/data', real, 'member/snap') !== snap,
+        (real) => (real !== '' || location.kind === 'certain') && join('/volumes/data', real, 'member/snap') !== snap,
       );
       if (wrong !== undefined) throw new FuzzError(index, JSON.stringify(given), `read "${snap}", but got "${wrong}"`);
     }

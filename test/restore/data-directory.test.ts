@@ -17,7 +17,7 @@ const ASKS = 'asks for data-dir';
 const refusal = { kind: 'hidden-setting', pod: 'kv-0', flag: 'data-dir' } as const;
 const toLayout = (data: string, wal: string | null = null) => buildLayout(data, wal, false);
 const certain = (data: string, wal?: string): DataLocation => ({ kind: 'certain', layout: toLayout(data, wal) });
-const guess = (data: string): DataLocation => ({ kind: 'guess', layout: toLayout(data), refusal });
+const guess = (data: string, wal?: string): DataLocation => ({ kind: 'guess', layout: toLayout(data, wal), refusal });
 const oneOf = (...all: readonly string[]): DataLocation => ({
   kind: 'unknown',
   candidates: all.map((data) => toLayout(data)),
@@ -29,7 +29,7 @@ const toEvidence = (location: DataLocation, paths: readonly string[]): Evidence 
 /** Returns the directories that a restore would rename. */
 function choose(member: Evidence, peers: readonly Evidence[] = [], id?: string): string {
   try {
-    return chooseLayout(member, [member, ...peers], id).parts.join(' ');
+    return chooseLayout(member, [member, ...peers], id, 'restore').parts.join(' ');
   } catch (error) {
     if (error instanceof RefusalError && error.refusal.kind === 'hidden-setting')
       return `asks for ${error.refusal.flag}`;
@@ -42,6 +42,12 @@ type Case = [title: string, location: DataLocation, paths: readonly string[], ex
 test.each<Case>([
   ['a certain directory without files', certain('/v/a'), filesIn('/v/b'), '/v/a'],
   ["a guess with etcd's files", guess('/v/a'), filesIn('/v/a'), '/v/a'],
+  ['a guess with files elsewhere too', guess('/v/a'), [...filesIn('/v/a'), ...filesIn('/v/b')], ASKS],
+  ['a guess beside a backup', guess('/v/a'), [...filesIn('/v/a'), ...filesIn('/v/a.bak')], '/v/a'],
+  ['a guess with only a database', guess('/v/a'), ['/v/a/member/snap/db'], '/v/a'],
+  ['a guess with only a WAL', guess('/v/a'), ['/v/a/member/wal/0-0.wal'], '/v/a'],
+  ['a guess without its separate WAL', guess('/v/a', '/v/w'), ['/v/a/member/snap/db'], ASKS],
+  ['a guess with only its separate WAL', guess('/v/a', '/v/w'), ['/v/w/0-0.wal'], ASKS],
   ['a guess without files', guess('/v/a'), [], ASKS],
   ['a guess above the files', guess('/v/a'), filesIn('/v/a/b'), ASKS],
   ['a guess whose WAL is elsewhere', guess('/v/a'), filesIn('/v/a', '/v/wal'), ASKS],
@@ -60,6 +66,7 @@ test.each<Case>([
   ['an empty volume', guess('/v/kv-0'), [], '/v/kv-0'],
   ['only a database', guess('/v/kv-0'), ['/v/kv-0/member/snap/db'], '/v/kv-0'],
   ['old data that was moved aside', guess('/v/kv-0'), filesIn(`/v/kv-0.before-${ID}`), '/v/kv-0'],
+  ['data that the user has moved aside', guess('/v/kv-0'), filesIn('/v/kv-0.bak'), '/v/kv-0'],
   ['files elsewhere', guess('/v/kv-0'), filesIn('/v/b'), ASKS],
   ['another guess', guess('/v/b'), [], ASKS],
   ['two candidates', oneOf('/v/kv-0', '/v/b'), [], ASKS],
@@ -118,12 +125,42 @@ describe("with etcd's files in /data/etcd", () => {
   test.each([
     ['if [ -f /data/s ]; then etcdutl snapshot restore /data/s --data-dir=/data/tmp; fi; exec etcd', SET, [], REAL],
     ['D=$D/etcd; exec etcd --data-dir=$D', { D: '/data' }, [], REAL],
+    [
+      'if true; then gosu etcd etcdutl snapshot restore /s --data-dir=/data/tmp; fi; exec gosu etcd etcd',
+      SET,
+      [],
+      REAL,
+    ],
+    ['timeout 60 etcdutl snapshot restore /s --data-dir=/data/tmp; exec /entrypoint.sh', SET, [], REAL],
+    ['exec etcd', SET, ['--data-dir=/data/new'], '/volumes/data/new'],
     [BRANCH, SET, [], ASKS],
     [BRANCH, SET, ['--data-dir=/data/new'], '/volumes/data/new'],
     ['D=/data/etcd; exec etcd --data-dir=$D', {}, [], REAL],
   ])('the script `%s` with %j and the flags %j', async (script, variables, flags, expected) => {
     const location = await read({ command: ['sh', '-c', script] }, variables, flags);
     expect(choose(toEvidence(location, filesIn(REAL)))).toBe(expected);
+  });
+
+  test.each(['/s/run.sh', 'cd /s; ./run.sh', 'exec etcd $(cat /s/flags)'])(
+    '`%s` is trusted unless the only files are elsewhere',
+    async (script) => {
+      const location = await read({ command: ['sh', '-c', script] }, SET);
+      const member = toEvidence(location, filesIn('/volumes/data/real'));
+      expect(choose(member)).toBe(ASKS);
+      expect(choose(member, [toEvidence(location, filesIn(REAL))])).toBe(REAL);
+      expect(choose(toEvidence(location, []))).toBe(REAL);
+    },
+  );
+
+  test.each([
+    'HOSTNAME=$(hostname -s); exec etcd --data-dir=/data/${HOSTNAME}',
+    'set -a; ETCD_DATA_DIR=/data/etcd; exec etcd',
+    'declare -x ETCD_DATA_DIR=/data/etcd; exec etcd',
+    'start(){ exec etcd "$@"; }; start --data-dir=/data/etcd',
+    'ETCD_DATA_DIR=/data/etcd gosu etcd etcd & wait',
+  ])('the only path in `%s` needs those files', async (script) => {
+    const location = await read({ command: ['sh', '-c', script] }, { HOSTNAME: 'etcd' });
+    expect([filesIn(REAL), []].map((paths) => choose(toEvidence(location, paths)))).toEqual([REAL, ASKS]);
   });
 
   test.each(['exec etcd', 'exec etcd --data-dir="$ETCD_DATA_DIR"'])(
@@ -146,12 +183,47 @@ describe("with etcd's files in /data/etcd", () => {
   });
 });
 
-test('a wrong guess stops no member and writes nothing, even with --force', async () => {
-  const world = new World();
-  const { exitCode, said } = await runCommand(world, FROM_FILE, { location: guess('/v/other') });
-  expect([exitCode, world.stops, world.getPod('kv-0').disk.size]).toEqual([1, 0, 2]);
-  expect(said).toContain('-- --data-dir=');
+test('files elsewhere on one volume stop a restore, but not the listing', async () => {
+  const [world, location] = [new World(), guess('/v/data')];
+  world.replacePod('kv-2', 'replaced');
+  world.write(world.getPod('kv-2'), OLD, toLayout('/v/other'));
+  expect(await runCommand(world, { kind: 'list' }, { location })).toMatchObject({ exitCode: 0 });
+  expect(await runCommand(world, FROM_FILE, { location })).toMatchObject({ exitCode: 1 });
 });
+
+test.each([certain('/v/real'), guess('/v/real')])(
+  'a restore that began outside the $kind directory can only be undone once a volume is replaced',
+  async (location) => {
+    const { calls } = await runCommand(new World({ isIdle: true }), FROM_FILE);
+    const lastRename = calls.findLastIndex((call) => call.startsWith('move'));
+    const world = new World({ isIdle: true });
+    await runCommand(world, FROM_FILE, { after: ({ index, kill }: Call) => void (index === lastRename && kill()) });
+    world.replacePod('kv-2', 'replaced');
+    world.write(world.getPod('kv-2'), OLD, toLayout('/v/real'));
+    const before = new Map(world.getPod('kv-2').disk);
+    expect((await runCommand(world, FROM_FILE, { location })).said).toContain('Run --undo, and restore again');
+    expect(await runCommand(world, UNDO, { location })).toMatchObject({ exitCode: 0 });
+    expect(world.getPod('kv-2').disk).toEqual(before);
+    expect(world.read(world.getPod('kv-0'))).toEqual(OLD);
+  },
+);
+
+test("the undo of such a restore renames neither the new volume's data nor its WAL", () => {
+  const location = certain('/v/a', '/v/w');
+  const member = toEvidence(location, filesIn('/v/a', '/v/w'));
+  const all = [member, toEvidence(location, [`/v/member.before-${ID}`])];
+  expect(chooseLayout(member, all, ID, 'undo').parts).toEqual(['/v/member']);
+});
+
+test.each<DataLocation>([guess('/v/other'), { kind: 'certain', layout: toLayout('/v/other'), mayBeOverridden: true }])(
+  'a wrong directory ($kind) stops no member and writes nothing, even with --force',
+  async (location) => {
+    const world = new World();
+    const { exitCode, said } = await runCommand(world, FROM_FILE, { location });
+    expect([exitCode, world.stops, world.getPod('kv-0').disk.size]).toEqual([1, 0, 2]);
+    expect(said).toContain('-- --data-dir=');
+  },
+);
 
 test('a survivor confirms the guess for two empty members, and the undo leaves them without a directory', async () => {
   const [world, location] = [new World(), guess('/v/data')];

@@ -47,7 +47,19 @@ export function readOption(container: Container, pod: Pod, name: string): Readin
   const known = toReading(listValues(traced, name, inherited));
   if (known.kind === 'certain') return known;
   const guesses = traceGuesses(parseCommandLine(nestScripts(words, name), [name]) ?? commands, readInShell, [variable]);
-  return toGuess(guesses.flatMap((guess) => listValues(guess, name, inherited)));
+  const candidates = guesses.flatMap((guess) => listValues(guess, name, inherited));
+  // The other options are often set only in a branch, so "not set" must stay a candidate.
+  return toGuess(
+    name === 'data-dir' ? preferSoleValue(candidates, listWrittenValues(container, pod, name)) : candidates,
+  );
+}
+
+/** The trace loses a value that passes through `set -a` or a function. If the script shows no other, that is the guess. */
+function preferSoleValue(traced: readonly string[], written: readonly string[]): readonly string[] {
+  const concrete = traced.filter((value) => value !== '' && !isHidden(value));
+  // A closing bracket shows that the mention was a part of a substitution.
+  const isPlain = written.length > 0 && !written.some((value) => /[)}]/.test(value));
+  return isPlain && toReading([...written, ...concrete]).kind === 'certain' ? written : traced;
 }
 
 /** Moves the later scripts to the end of the first, which probably calls them with the variables that it has set. */
@@ -57,15 +69,20 @@ function nestScripts(words: readonly string[], name: string): readonly string[] 
   return [...words.filter((word) => !isScript(word)), script];
 }
 
-/** For a script that can't be parsed, returns the value of each mention of the option, and that of its variable. */
+/** Without parsing the script, returns the value of each mention of the option, and that of its variable. */
 function listWrittenValues(container: Container, pod: Pod, name: string): readonly string[] {
   const script = getCommandLine(container).join(' ');
   const mentions = script.split(new RegExp(String.raw`(?<![\w-])(?=--?${name}\b|${toVariableName(name)}=)`));
   return mentions.flatMap((text) => {
     // The script's own assignments are not known, so a variable is resolved only if the script has none.
     const resolved = text.replaceAll(/\$+\{?(\w+)\}?/g, (use, variable: string) =>
-      script.includes(`${variable}=`) ? UNKNOWN_VALUE : use,
+      mayAssign(script, variable) ? UNKNOWN_VALUE : use,
     );
     return guessEtcdOptions({ ...container, command: [` ${resolved}`], args: [] }, pod).getValue(name) ?? [];
   });
+}
+
+/** A script that sets HOSTNAME is taken to compute the pod's name again. */
+function mayAssign(script: string, variable: string): boolean {
+  return variable !== 'HOSTNAME' && new RegExp(String.raw`\b${variable}:?=|\s${variable}\b`).test(script);
 }

@@ -13,3 +13,9 @@ export function isLoopback(host: string): boolean {
 export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '[::]';
 }
+
+/** Returns the URL at which a listener can be reached from within its own pod. */
+export function toLocalUrl(listenUrl: string): string {
+  const host = getHost(listenUrl);
+  return isWildcard(host) ? listenUrl.replace(host, host.startsWith('[') ? 'localhost' : '127.0.0.1') : listenUrl;
+}

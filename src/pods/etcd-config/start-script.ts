@@ -70,9 +70,19 @@ function findStarts(script: readonly TracedCommand[], mentions: readonly (readon
 /** etcdctl and etcdutl have `--data-dir` too, for example to restore a snapshot. */
 const OTHER_PROGRAM = /etcd[cu]tl\b/;
 
+/** Behind a launcher such as `gosu etcd` or `timeout 60`, the last word that names one of etcd's programs counts. */
+function runsOtherProgram(argv: readonly string[]): boolean {
+  const [program = ''] = argv;
+  if (OTHER_PROGRAM.test(program)) return true;
+  // Later words may be the values of flags, or a nested script that also starts etcd.
+  const end = argv.findIndex((word) => word.startsWith('--') || isScript(word));
+  const leading = end === -1 ? argv : argv.slice(0, end);
+  return OTHER_PROGRAM.test(leading.findLast((word) => /(^|\/)etcd([cu]tl)?$/.test(word)) ?? '');
+}
+
 /** Returns the values that a command gives a flag: as its own argument, or in text that another command may run. */
 function listMentions({ argv, assigned, words }: TracedCommand, name: string): readonly string[] {
-  if (!mentionsOption([...words, ...argv, ...assigned].join(' '), name) || OTHER_PROGRAM.test(argv[0] ?? '')) return [];
+  if (!mentionsOption([...words, ...argv, ...assigned].join(' '), name) || runsOtherProgram(argv)) return [];
   const inText = new RegExp(
     String.raw`(?<![\w-])(?:--?${name}(?:=|[ \t\n\\]+|$)|${toVariableName(name)}=)["']?([^ \t\n"';&|)]*)`,
     'g',

@@ -1,6 +1,7 @@
 /* Decides which directories hold each member's data, from what its pod shows and what is on its volumes. */
 import { posix } from 'node:path';
 import { buildLayout, type Layout } from './folders.ts';
+import type { Task } from './next-step.ts';
 import { refuse } from './refusals.ts';
 import type { DataLocation } from './settings.ts';
 
@@ -13,18 +14,53 @@ export interface Evidence {
 
 /** The suffixes that folders.ts lists. */
 const RESTORE_SUFFIX = /\.(restored|(source|placed|before|wiped|between|undone|original)-\d[\w-]*)(?=\/|$)/;
+/** A directory that a user has moved aside, such as `data.bak` or `member.old-1`. */
+const BACKUP = /\.(bak|old)\b[^/]*\//;
 const MARKER = /^(.+)\.(source|placed|before|wiped|undone|original)-(\d[\w-]*?)(-[0-9a-f]{12})?$/;
 
 /**
  * Returns the member's layout, or refuses. `id` names the restore that is resumed or undone. Its markers come first,
  * because the run that began it may have chosen another directory, and has moved the old data aside there.
  */
-export function chooseLayout(member: Evidence, all: readonly Evidence[], id: string | undefined): Layout {
-  const { location } = member;
+export function chooseLayout(
+  member: Evidence,
+  all: readonly Evidence[],
+  id: string | undefined,
+  task: Task['kind'],
+): Layout {
+  const { pod, location } = member;
   const marked = findMarkedLayout(member, id);
   if (marked !== undefined) return marked;
-  if (location.kind === 'certain') return location.layout;
-  return findUsedLayout(member) ?? inferFromPeers(member, all, id) ?? refuse(location.refusal);
+  const diverged = findDivergedLayout(member, all, id);
+  if (diverged !== undefined && task !== 'save')
+    return task === 'undo' ? diverged : refuse({ kind: 'mixed-directories', pod });
+  if (location.kind !== 'certain')
+    return findUsedLayout(member) ?? inferFromPeers(member, all, id, task) ?? refuse(location.refusal);
+  if (id === undefined) checkNotOverridden(member, all);
+  return location.layout;
+}
+
+/** Refuses if the member has etcd's files elsewhere, and no member has any where its pod shows them. */
+function checkNotOverridden(member: Evidence, all: readonly Evidence[]): void {
+  const { pod, location } = member;
+  if (location.kind !== 'certain' || !location.mayBeOverridden || !hasFilesOutside(member, location.layout)) return;
+  const isUsed = all.some((peer) => listCandidates(peer).some((layout) => hasFilesIn(peer, layout)));
+  if (!isUsed) refuse({ kind: 'hidden-setting', pod, flag: 'data-dir' });
+}
+
+/**
+ * If the peers' markers are not where their pods show the data, returns that place on this member's volume. It leaves
+ * out a separate WAL directory, which belongs to the member's real data.
+ */
+function findDivergedLayout(member: Evidence, all: readonly Evidence[], id: string | undefined): Layout | undefined {
+  for (const peer of all) {
+    const marked = findMarkedLayout(peer, id);
+    if (marked === undefined || peer.location.kind === 'unknown' || marked.snap === peer.location.layout.snap) continue;
+    const dataDir = posix.join(marked.snap, '../..').replaceAll(peer.pod, member.pod);
+    const layout = buildLayout(dataDir, null, marked.isMountPoint);
+    if (!listCandidates(member).some(({ snap }) => snap === layout.snap)) return layout;
+  }
+  return undefined;
 }
 
 /** Returns the latest restore that an undo without a record can mean. `isStopped` shows that it is unfinished. */
@@ -52,19 +88,34 @@ function mayBeInUse(member: Evidence, part: string): boolean {
 function findUsedLayout(member: Evidence): Layout | undefined {
   if (member.location.kind === 'unknown') return undefined;
   const { layout } = member.location;
-  const directories = listLiveDirectories(member);
-  return directories.includes(layout.snap) && directories.includes(layout.wal) ? layout : undefined;
+  const isWalConfirmed = findWalOption(layout) === null || listLiveDirectories(member).includes(layout.wal);
+  return isWalConfirmed && hasFilesIn(member, layout) && !hasFilesOutside(member, layout) ? layout : undefined;
+}
+
+/** A damaged member may have only its database or only its WAL. A separate WAL does not show the data directory. */
+function hasFilesIn(member: Evidence, { snap }: Layout): boolean {
+  return listLiveDirectories(member).some((path) => posix.dirname(path) === posix.dirname(snap));
+}
+
+function hasFilesOutside(member: Evidence, { snap, wal }: Layout): boolean {
+  return listLiveDirectories(member).some((path) => path !== snap && path !== wal && !BACKUP.test(`${path}/`));
 }
 
 /** A member that has lost its data can't confirm a directory, but it runs the same script as those that can. */
-function inferFromPeers(member: Evidence, all: readonly Evidence[], id: string | undefined): Layout | undefined {
+function inferFromPeers(
+  member: Evidence,
+  all: readonly Evidence[],
+  id: string | undefined,
+  task: Task['kind'],
+): Layout | undefined {
   const isGuess = member.location.kind === 'guess';
   const confirmed = all.flatMap((peer) => findMarkedLayout(peer, id) ?? (isGuess ? findUsedLayout(peer) : null) ?? []);
   const [layout, second] = listCandidates(member).filter((candidate) =>
     confirmed.some((other) => withoutOrdinals(other) === withoutOrdinals(candidate)),
   );
   if (layout === undefined || second !== undefined) return undefined;
-  return listLiveDirectories(member).every((path) => path === layout.snap || path === layout.wal) ? layout : undefined;
+  // Files elsewhere may be the member's real data, but a listing moves nothing.
+  return task === 'list' || !hasFilesOutside(member, layout) ? layout : undefined;
 }
 
 function withoutOrdinals({ snap, wal }: Layout): string {

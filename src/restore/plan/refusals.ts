@@ -13,7 +13,10 @@ export type Refusal =
   | { readonly kind: 'no-member'; readonly pod: string; readonly pods: readonly string[] }
   | { readonly kind: 'which-container'; readonly containers: readonly string[] }
   | { readonly kind: 'no-claim'; readonly container: string }
-  | { readonly kind: 'force-new-cluster' | 'removes-member' | 'restores-itself'; readonly pod: string }
+  | {
+      readonly kind: 'force-new-cluster' | 'removes-member' | 'restores-itself' | 'mixed-directories';
+      readonly pod: string;
+    }
   | ({ readonly kind: 'unreachable' } & Recovery)
   | { readonly kind: 'source-unreachable'; readonly pod: string; readonly cause: string }
   | { readonly kind: 'outside-members'; readonly urls: readonly string[] }
@@ -122,6 +125,9 @@ Save a member's data with --from POD --save FILE. Then set ETCD_DISASTER_RECOVER
 ${formatTemplateChange(target)}`;
     case 'hidden-setting':
       return `${refusal.pod} does not show etcd's --${refusal.flag}. Add it at the end of the command: -- --${refusal.flag}=VALUE`;
+    case 'mixed-directories':
+      return `this restore began in another directory than the one that ${refusal.pod} shows, and its volume has no files of the restore.
+Run --undo, and restore again. If you began it with -- --data-dir=, give that flag again instead`;
     case 'not-on-claim':
       return `${refusal.pod}: its directory ${refusal.path} is on no PVC of its own`;
     case 'not-mounted':

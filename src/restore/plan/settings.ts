@@ -2,10 +2,14 @@
 import { posix } from 'node:path';
 import { listCandidates } from '../../pods/etcd-config/candidates.ts';
 import { isHidden } from '../../pods/etcd-config/environment.ts';
-import { getHost, isLoopback } from '../../pods/etcd-config/hosts.ts';
+import { getHost, isLoopback, toLocalUrl } from '../../pods/etcd-config/hosts.ts';
 import { readCommandText, type InspectedContainer } from '../../pods/etcd-config/inspected/container.ts';
 import { readDirectories, type Directories } from '../../pods/etcd-config/inspected/directories.ts';
-import { guessInspectedOptions, type GuessedOptions } from '../../pods/etcd-config/inspected/options.ts';
+import {
+  findStatedFlag,
+  guessInspectedOptions,
+  type GuessedOptions,
+} from '../../pods/etcd-config/inspected/options.ts';
 import type { Quota } from './capacity.ts';
 import { buildLayout, type Layout } from './folders.ts';
 import type { Member } from './members.ts';
@@ -37,7 +41,8 @@ export interface ContainerView {
 
 /** Where a member's files are, as far as its pod shows. `refusal` applies unless the volume settles the question. */
 export type DataLocation =
-  | { readonly kind: 'certain'; readonly layout: Layout }
+  /** `mayBeOverridden` if a script starts etcd: a part of it that we can't see may pass another directory. */
+  | { readonly kind: 'certain'; readonly layout: Layout; readonly mayBeOverridden?: boolean }
   /** The only candidate. etcd's files in it confirm the guess. */
   | { readonly kind: 'guess'; readonly layout: Layout; readonly refusal: Refusal }
   /** Any of the candidates may hold stale files of etcd, and the data may also be somewhere else. */
@@ -178,10 +183,17 @@ function findLayout(view: ContainerView, dataDir: string | null, walDir: string 
   return 'kind' in wal ? wal : buildLayout(data.path, wal.path, data.isMountPoint);
 }
 
+function mayBeOverridden(view: ContainerView): boolean {
+  const [program = ''] = view.member.container.command ?? [];
+  return posix.basename(program) !== 'etcd' && findStatedFlag(inspect(view), 'data-dir') === null;
+}
+
 function locateData(view: ContainerView, { dataDir, walDir }: Directories): DataLocation {
   if (dataDir.kind === 'certain' && walDir.kind === 'certain') {
     const found = findLayout(view, dataDir.value, walDir.value);
-    return 'kind' in found ? { kind: 'unknown', candidates: [], refusal: found } : { kind: 'certain', layout: found };
+    return 'kind' in found
+      ? { kind: 'unknown', candidates: [], refusal: found }
+      : { kind: 'certain', layout: found, mayBeOverridden: mayBeOverridden(view) };
   }
   const flag = dataDir.kind === 'certain' ? 'wal-dir' : 'data-dir';
   const refusal: Refusal = { kind: 'hidden-setting', pod: view.member.name, flag };
@@ -195,11 +207,7 @@ function locateData(view: ContainerView, { dataDir, walDir }: Directories): Data
 }
 
 async function buildClientFlags(view: ContainerView, options: Options): Promise<readonly string[]> {
-  const url = options
-    .require('listen-client-urls')
-    .replace(/,.*/, '')
-    .replace('//0.0.0.0:', '//127.0.0.1:')
-    .replace('//[::]:', '//localhost:');
+  const url = toLocalUrl(options.require('listen-client-urls').replace(/,.*/, ''));
   if (!url.startsWith('https:')) return [`--endpoints=${url}`];
   // Skip verification: the member is in this pod, and its certificate may not list this address.
   const flags = [`--endpoints=${url}`, '--insecure-transport=false', '--insecure-skip-tls-verify'];

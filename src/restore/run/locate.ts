@@ -12,7 +12,8 @@ export async function locateData(
   record: RestoreRecord | null,
 ): Promise<Volume[]> {
   const continuesRestore = task.kind === 'undo' || (task.kind === 'restore' && record !== null);
-  const needsSearch = continuesRestore || mounts.some(({ location }) => location.kind !== 'certain');
+  const needsSearch =
+    continuesRestore || mounts.some(({ location }) => location.kind !== 'certain' || location.mayBeOverridden === true);
   const all = await Promise.all(
     mounts.map(async (mount) => ({ ...mount, pod: mount.member.name, paths: needsSearch ? await mount.search() : [] })),
   );
@@ -20,7 +21,7 @@ export async function locateData(
   const id = record?.id ?? (task.kind === 'undo' ? findMarkedRestore(all, isStopped) : undefined);
   return all.map((mount) => {
     const { pod, location } = mount;
-    const layout = chooseLayout(mount, all, id);
+    const layout = chooseLayout(mount, all, id, task.kind);
     if (location.kind !== 'unknown' && layout.snap !== location.layout.snap) {
       const [marked, expected] = [layout, location.layout].map(({ parts: [data] }) => toSingleLine(data));
       const advice = task.kind === 'undo' ? '' : ' If that is the wrong directory, run --undo, and restore again.';
