@@ -4,6 +4,7 @@ import type { RoundOptions } from '../etcd/types.ts';
 import type { GuardedCluster } from '../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
+import { isLeaderNamed } from '../decision/messages/missing-pods.ts';
 import type { Answer, Guard, Operation, Reason } from '../decision/situation.ts';
 import type { ObjectMeta } from '../kubernetes/api/api.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
@@ -117,7 +118,8 @@ export async function askMembers(
   // If the StatefulSet's replicas can't be read, keep expecting the former number of voters. Only the status stores
   // that number, so one failed read must not erase it.
   const view = await readCurrentView(cluster, answers, memberTimeoutMs, cluster.formerVoters?.count);
-  const statefulSets = view.memberListState === 'no-quorum' && (await cluster.readStatefulSets?.(memberTimeoutMs));
+  const isDown = view.memberListState === 'no-quorum' && !isLeaderNamed(answers);
+  const statefulSets = isDown && (await cluster.readStatefulSets?.(memberTimeoutMs));
   return {
     answers,
     ...(statefulSets && { statefulSets }),

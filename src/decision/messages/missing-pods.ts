@@ -15,13 +15,16 @@ export function describeMissingPods(sets: readonly StatefulSetState[], pods: Pod
 
 /** Like `describeMissingPods`, as the next step of a denial. */
 export function findMissingPodsAdvice({ guards: [guard], pods, answers }: Evidence): Advice | undefined {
-  // During a scale-up, the first few pods are a working cluster.
-  const isLeaderNamed = [...(answers?.values() ?? [])].some((one) => one.kind === 'status' && one.leader !== null);
-  if (guard === undefined || isLeaderNamed) return undefined;
+  if (guard === undefined || isLeaderNamed(answers)) return undefined;
   const set = findIncompleteSet(guard.statefulSets ?? [], pods);
   if (set === undefined) return undefined;
   const command = `kubectl describe statefulset ${quoteForShell(set.name)} -n ${quoteForShell(guard.namespace)}`;
   return [`${describeIncompleteSet(set, pods)}, and the Events of the StatefulSet`, command];
+}
+
+/** If so, etcd works without the missing pods: it is being scaled up, or its other members run elsewhere. */
+export function isLeaderNamed(answers: Evidence['answers']): boolean {
+  return [...(answers?.values() ?? [])].some((answer) => answer.kind === 'status' && answer.leader !== null);
 }
 
 function findIncompleteSet(sets: readonly StatefulSetState[], pods: Pods): StatefulSetState | undefined {
