@@ -26,7 +26,7 @@ const ANNOUNCED: readonly (readonly [command: RegExp, notice: RegExp])[] = [
   [/^kubectl (?:taint|uncordon|drain) /, ALL_PODS_OF_NODE],
   [/^kubectl (?:delete|annotate) pvc /, MENTIONS_DATA_LOSS],
   [/^kubectl patch etcdguard .*"deletionProtection":false/, MENTIONS_DATA_LOSS],
-  [/^kubectl scale statefulset .*--replicas=0/, MENTIONS_DATA_LOSS],
+  [/^kubectl scale statefulset .*--replicas=(?:0|COUNT)/, MENTIONS_DATA_LOSS],
   [/^kubectl delete statefulset /, MENTIONS_DATA_LOSS],
   [/^kubectl delete validating/, ALL_NAMESPACES],
   [/^kubectl delete exclusivelock /, /for everybody/],

@@ -6,7 +6,6 @@ import { isTerminating } from '../../driver/pods.ts';
 import { attempt, ROOT, run } from '../../driver/programs.ts';
 import { getScope } from '../../driver/scope.ts';
 import { waitUntil } from '../../driver/wait.ts';
-import { LATEST_RELEASE } from '../../harness/programs/earlier-program.ts';
 import { runInSidecar } from '../damage.ts';
 import { deletePodBefore, failAt, interruptAfter, type Fault } from '../faults.ts';
 import { install } from '../install.ts';
@@ -19,6 +18,8 @@ import type { Scenario } from '../scenario.ts';
 const LAST_IN_SHELL = '588dd2cc';
 /** 0.4.0, the last release that moved all data through the user's machine. */
 const FIRST_IN_TYPESCRIPT = '8cc8f944';
+/** 0.5.0, the last release whose restore read start scripts in its own way. */
+const LAST_WITH_OWN_READER = 'a1b2a064';
 
 const FAIL_LAST_SWAP = failAt('*etcd-2*" move "*.before-*');
 const INTERRUPT_STOP = interruptAfter('*"patch pod etcd-1"*');
@@ -122,10 +123,10 @@ const inDirectory = (name: string): string[] => ['--', `--data-dir=/var/lib/etcd
 
 export const latest: Scenario = {
   name: 'latest',
-  summary: 'restores by the latest release are finished and undone, also in a wrong directory',
+  summary: 'restores by 0.5.0 are finished and undone, also in a wrong directory',
   keeps: ['first', 'later'],
   async run({ etcd, terminal, restore }) {
-    const release = new Restore(etcd, terminal, await checkOutWithPackages(LATEST_RELEASE));
+    const release = new Restore(etcd, terminal, await checkOutWithPackages(LAST_WITH_OWN_READER));
     // With two candidates, only the markers show which directory a restore has used.
     const script = 'if [ -d /var/lib/etcd/old ]; then export ETCD_DATA_DIR=/var/lib/etcd/old; fi; exec etcd';
     const fault = FAIL_LAST_SWAP;

@@ -4,6 +4,9 @@ apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
   - patch: |
+      - op: test
+        path: /spec/podMetricsEndpoints/0/port
+        value: metrics
       - op: add
         path: /spec/podMetricsEndpoints/0/relabelings
         value:
