@@ -115,6 +115,8 @@ describe('etcd-guard status', { timeout: 180_000 }, () => {
     const rows = /^locked\/etcd +etcd-0 +1\/1 .* Enforce$.*^open\/etcd +etcd-\d +3\/3 +2 +1 +Enforce$/ms;
     await expect.poll(() => readOutput(GUARD_USER, '-A'), POLL).toMatch(rows);
     expect(await kubectl('get events -n locked')).toContain('NeedsSecrets');
-    expect(await readOutput(GUARD_USER, '-A')).not.toMatch(/NeedsSecrets|audit|would/);
+    const [current, trial] = (await readOutput(GUARD_USER, '-A')).split('open/etcd: The trial recorded ');
+    expect(current).not.toMatch(/NeedsSecrets|audit|would/);
+    expect(trial).toMatch(/^no would-be denials/);
   });
 });

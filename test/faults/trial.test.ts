@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { advance, startReplica, type Replica } from '../status/trial/replica.ts';
 import { claimReserved, guard, reserved, type Step } from './steps.ts';
 import { sweepController, type ControllerScene } from './sweep.ts';
@@ -9,6 +9,9 @@ const wouldTransfer = { count: 1, lastTime: TIME, lastObject: 'etcd-0', lastCall
 const recording = guard({ status: { trial: { startTime: TIME, renewTime: TIME, wouldTransfer } } });
 
 test('no fault makes the recorder lose an entry, count it twice, or drop anything else', async () => {
+  // The sweep clears all timers between two runs. With this jitter, no request is waiting for its timeout then.
+  const jitter = vi.spyOn(Math, 'random').mockReturnValue(0.5);
+  onTestFinished(() => jitter.mockRestore());
   const replicas = new WeakMap<World, Replica>();
   // The request is made only once, so the recorder itself has to make up for a failed write.
   const record: Step = async (world) => {
