@@ -26,7 +26,7 @@ export async function bindClaim(
 
 /**
  * Ties members' data to their PVCs: if a pod has another PVC than its predecessor, its member is wiped first. Retries
- * until the member runs, as a kubelet does.
+ * until the member runs or its pod is deleted, as a kubelet does.
  */
 export function onClaims(init: {
   readonly api: KubeApiserver;
@@ -39,12 +39,19 @@ export function onClaims(init: {
   const used = new Map<string, string | undefined>();
   return (pod) => {
     const { name } = pod.metadata;
+    const deleted = new AbortController();
     const run = async () => {
       const { uid } = (await api.admin.get(`${CLAIMS}/${getClaimName(name)}`)).metadata;
       if (used.has(name) && used.get(name) !== uid) await replace(name);
       used.set(name, uid);
       return start(pod);
     };
-    return until(`${name} runs`, run, { timeoutMs: 150_000, ...(signal && { signal }) });
+    const stopIfDeleted = async (error: unknown): Promise<never> => {
+      const { metadata } = await api.admin.get(`/api/v1/namespaces/default/pods/${name}`);
+      if (metadata.uid !== pod.metadata.uid || metadata.deletionTimestamp !== undefined) deleted.abort();
+      throw error;
+    };
+    const ended = AbortSignal.any([deleted.signal, ...(signal ? [signal] : [])]);
+    return until(`${name} runs`, () => run().catch(stopIfDeleted), { timeoutMs: 150_000, signal: ended });
   };
 }
