@@ -1,3 +1,4 @@
+import { ON_DELETE_PATCH } from '../../decision/messages/replace-member.ts';
 import { ExpectedError } from '../../text/error.ts';
 import { truncateLine } from '../../text/sanitize.ts';
 import { quoteForShell } from '../../text/shell.ts';
@@ -171,7 +172,7 @@ If the restore saved .tar files, run --undo in their directory. Otherwise ${refu
 /** A rollout can delete a healthy member while another is down, and nothing denies that in audit mode. */
 function formatTemplateChange({ kubectl, name }: Target): string {
   return `Before you change the template, turn off rolling updates, which could restart the last healthy members:
-  ${kubectl} patch statefulset ${name} -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'
+  ${kubectl} patch statefulset ${name} -p '${ON_DELETE_PATCH}'
 After the change, replace the pods one at a time, and run this command again: docs/restore.md#change-the-pod-template`;
 }
 

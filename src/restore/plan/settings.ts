@@ -125,7 +125,7 @@ function readQuota({ peek, isComplete }: Options): Quota | null {
 
 function inspect(view: ContainerView): InspectedContainer {
   const { member, variables, flags } = view;
-  // The pod of a stopped member names a placeholder image.
+  // The pod of a stopped member no longer names its real image.
   const container = { ...member.container, image: member.image };
   return { container, pod: member.pod, variables, flags, readMounted: (path) => readMounted(view, path) };
 }
