@@ -41,6 +41,7 @@ async function removeMemberWithoutPod({ etcd, page }: Site): Promise<void> {
   await page.repeat('remove', { VIA, ID: id });
 }
 
+/** Omits the block `prepare`, because `replaceLeader` has already changed the pod template. */
 async function clearCorruptAlarm({ etcd, page }: Site): Promise<void> {
   const id = await etcd.readMemberId('etcd-2');
   await raiseCorruptAlarm(etcd, 'etcd-2');

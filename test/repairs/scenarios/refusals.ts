@@ -96,7 +96,7 @@ export const replaced: Scenario = {
     await writeKeys(etcd, 'since');
     await settle(etcd);
 
-    await etcd.setStrategy({ type: 'OnDelete', rollingUpdate: null });
+    await page.follow('prepare');
     await page.repeat('remove', { VIA: 'etcd-0', ID: await etcd.readMemberId('etcd-2') });
     await page.repeat('add', { VIA: 'etcd-0', POD: 'etcd-2', PVC: 'data-etcd-2', URL: etcd.getPeerUrl('etcd-2') });
     await awaitKeys(etcd, 'etcd-2', 'since');
