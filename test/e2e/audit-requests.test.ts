@@ -35,6 +35,7 @@ const evict = (pod: string): string => `create --raw /api/v1/namespaces/NS/pods/
 /** Gives the pod an address at which nothing listens. */
 const disconnect = (pod: string): string =>
   `patch pod ${pod} --subresource=status --type=merge -p {"status":{"podIP":"127.0.0.250","podIPs":[{"ip":"127.0.0.250"}]}}`;
+const DELETE_STATEFUL_SET = 'delete statefulset etcd --wait=false';
 const DENY_SHUTDOWN = 'patch etcdguard etcd --type=merge -p {"spec":{"policy":{"shutdown":"Deny"}}}';
 const deleteClaims = (when: 'whenDeleted' | 'whenScaled'): string =>
   `patch statefulset etcd -p {"spec":{"persistentVolumeClaimRetentionPolicy":{"${when}":"Delete"}}}`;
@@ -103,7 +104,7 @@ const ROWS: readonly Row[] = [
   {
     title: 'delete the StatefulSet with shutdown: Deny',
     before: [DENY_SHUTDOWN],
-    request: 'delete statefulset etcd --wait=false',
+    request: DELETE_STATEFUL_SET,
     reason: 'QuorumAtRisk',
     kind: 'StatefulSet',
   },
@@ -122,7 +123,7 @@ const ROWS: readonly Row[] = [
   },
   {
     title: 'delete a PVC of a deleted StatefulSet',
-    before: ['delete statefulset etcd --wait=false'],
+    before: [DELETE_STATEFUL_SET],
     request: 'delete pvc data-etcd-1 --wait=false',
     reason: 'DeletionProtected',
     kind: 'PersistentVolumeClaim',
@@ -137,7 +138,7 @@ const ROWS: readonly Row[] = [
   {
     title: 'delete the StatefulSet with whenDeleted: Delete',
     before: [deleteClaims('whenDeleted')],
-    request: 'delete statefulset etcd --wait=false',
+    request: DELETE_STATEFUL_SET,
     kind: 'StatefulSet',
     ownsClaims: true,
   },
@@ -232,13 +233,29 @@ function kubectl(namespace: string, command: string, ...flags: readonly string[]
 }
 
 /** Creates a namespace in the row's starting state. */
-async function prepare(namespace: string, { before = [], kind, ownsClaims }: Partial<Row> = {}): Promise<void> {
+async function prepare(
+  namespace: string,
+  { before = [], request, kind, ownsClaims }: Partial<Row> = {},
+): Promise<void> {
   await upgraded.runEtcd(namespace, kind === 'ExclusiveLock' ? { 'etcd-guard.io/lock': 'enabled' } : {});
   await api.admin.create(`/api/v1/namespaces/${namespace}/serviceaccounts`, { metadata: { name: 'default' } });
   await until('etcd is protected', () => isProtected(namespace));
+  if ([...before, request].includes(DELETE_STATEFUL_SET)) await waitUntilClaimsOwnGuard(namespace);
   for (const command of before) expect(await kubectl(namespace, command)).toMatchObject({ exitCode: 0 });
   if (kind === 'ExclusiveLock') await lock(namespace);
   if (ownsClaims) await setClaimOwners(namespace);
+}
+
+const readGuard = (namespace: string) =>
+  api.admin.get(`/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`);
+
+/**
+ * A PVC becomes an owner shortly after it is recorded. Until then, only the admission policy keeps the garbage
+ * collector from deleting the EtcdGuard with its StatefulSet, and in audit mode that policy denies nothing.
+ */
+async function waitUntilClaimsOwnGuard(namespace: string): Promise<void> {
+  const ownerReferences = ['etcd', ...CLAIMS].map((name) => ({ name }));
+  await expect.poll(() => readGuard(namespace), POLL).toMatchObject({ metadata: { ownerReferences } });
 }
 
 /** Does what the StatefulSet controller does for `whenDeleted: Delete`. That controller would replace the test's pods. */
@@ -254,8 +271,7 @@ async function setClaimOwners(namespace: string): Promise<void> {
 
 /** True once the quorum is enforced, all PVCs are recorded, and the API server applies the webhooks and the policy. */
 async function isProtected(namespace: string): Promise<boolean> {
-  const path = `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`;
-  const guard = await api.admin.get(path).catch(() => null);
+  const guard = await readGuard(namespace).catch(() => null);
   const volumes = toRecord(guard?.status?.['volumes']);
   if (Object.keys(volumes).length < 3 || getField(guard?.spec?.['policy'], 'quorum') !== 'Enforce') return false;
   const byWebhook = await tryDryRun(namespace, deletePod('etcd-0'));
