@@ -162,6 +162,15 @@ test('docs/repair.md replaces a member by the same commands, in the same order',
   expect(found).toEqual(REPLACEMENT_STEPS.join('\n').match(commands));
 });
 
+// Kubernetes deletes the pods of a deleted Node by itself, and the StatefulSet may not have recreated them yet.
+test('the steps that replace a member tolerate a pod that is already gone', async () => {
+  const [section = ''] = /```sh node.+?\n## /s.exec(await read('repair.md')) ?? [];
+  for (const steps of [section, REPLACEMENT_STEPS.join('\n')]) {
+    const deletions = steps.match(/kubectl delete pod [^`&\n]+/g);
+    expect.soft(deletions?.filter((command) => !command.includes('--ignore-not-found'))).toEqual([]);
+  }
+});
+
 test.each([
   ['locks.md', LOCK_CONDITION_REASONS],
   ['injection.md', READINESS_GATE_REASONS],
