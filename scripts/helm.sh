@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Prints the path of a Helm, 3.17 or newer: the only line on stdout.
 #
-#   scripts/helm.sh [--help]
+#   scripts/helm.sh [--major 3|4] [--help]
 #
-# The first of these:
+# With --major, it is a Helm of that major version. The first of these:
 #
 #   1. the helm in the PATH
 #   2. the official release, its published checksum verified
@@ -18,9 +18,16 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
 # shellcheck source=scripts/lib/programs.sh
 . "$root/scripts/lib/programs.sh"
 
+helm_3=3.19.0
 release=4.2.0 # conda-forge/kubernetes-helm
 
-[ $# -eq 0 ] || setup_usage "$1"
+major=''
+case "$*" in
+  '') ;;
+  '--major 3') major=3 release="$helm_3" ;;
+  '--major 4') major=4 ;;
+  *) setup_usage "$1" ;;
+esac
 
 fetch_release() {
   local archive="helm-v$release-$programs_system-$programs_arch.tar.gz"
@@ -30,8 +37,8 @@ fetch_release() {
 # From 3.17 on, Helm can take over objects that kubectl has applied.
 case "$(helm version --template '{{.Version}}' 2>/dev/null)" in
   '' | v2.* | v3.?.* | v3.1[0-6].*) ;;
-  v*) command -v helm; exit ;;
+  "v$major"*) command -v helm; exit ;;
 esac
 programs_get "helm-$release" helm "kubernetes-helm=$release" fetch_release ||
-  { setup_say "no Helm 3.17 or newer: $why. Install one"; exit 3; }
+  { setup_say "no Helm ${major:-3.17 or newer}: $why. Install one"; exit 3; }
 printf '%s\n' "$programs/helm-$release/helm"

@@ -19,6 +19,8 @@ const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
   'oldest kubernetes': () => findKubernetes('--oldest'),
   'current kubectl': findCurrentKubectl,
   helm: findHelmBinary,
+  'helm 3': () => findHelmBinary(3),
+  'helm 4': () => findHelmBinary(4),
   'login etcd': findLoginEtcd,
   'newer etcd': findNewerEtcd,
   'other Nodes': () => Promise.all([findOtherNode(20), findOtherNode(22), findOtherNode(26)]),
