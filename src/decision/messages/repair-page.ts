@@ -9,6 +9,7 @@ export const REPAIR_ANCHORS = [
   'replace-a-member-and-its-volume',
   'setups-that-need-other-steps',
   'resume-rolling-updates',
+  'update-the-chart-or-the-manifests',
   'a-member-has-founded-its-own-cluster',
   'pods-are-missing',
   'an-alarm-is-raised',
