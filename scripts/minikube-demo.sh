@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Creates a cluster, installs etcd-guard and an etcd, and shows what happens when the leader or followers are deleted,
-# the leader is evicted, and etcd is restarted. It checks the outcome of each step.
+# the leader is evicted, and etcd is restarted. Then it starts Prometheus and queries the denials. It checks the outcome
+# of each step.
 #
 #   scripts/minikube-demo.sh [--kind] [--down]
 #
@@ -16,8 +17,8 @@
 #                  With --kind, --config=.github/kind.yaml gives several nodes
 #   BUILD_FLAGS    more flags for `docker buildx build`, such as --build-arg=NODE_IMAGE=registry.example.com/node:24
 #
-# It needs minikube (or kind), kubectl, curl and docker, 4 GB of memory, and access to the registries of
-# the base images (Dockerfile) and of etcd. Without docker, minikube builds the image itself.
+# It needs minikube (or kind), kubectl and docker, 4 GB of memory, and access to the registries of the base images
+# (Dockerfile), of etcd and of Prometheus. Without docker, minikube builds the image itself.
 # Exit code: 0 if all steps passed, 1 if one failed, 2 for wrong usage.
 set -euo pipefail
 
@@ -69,7 +70,6 @@ require_program() {
     kind) where='https://kind.sigs.k8s.io/docs/user/quick-start, or brew install kind' ;;
     kubectl) where='https://kubernetes.io/docs/tasks/tools, or brew install kubectl' ;;
     docker) where='https://docs.docker.com/engine/install' ;;
-    *) where="your system's package manager" ;;
   esac
   say "$1 is not installed: $where"
   missing=1
@@ -79,7 +79,6 @@ check_programs() {
   missing=''
   require_program "$kind"
   require_program kubectl
-  require_program curl
   if [ "$kind" = kind ]; then require_program docker; fi
   [ -z "$missing" ] || exit 1
   is_installed docker || return 0
@@ -167,7 +166,8 @@ list_running_images() {
     -o 'jsonpath={range .items[*]}{.status.containerStatuses[*].imageID}{"\n"}{end}' | sort -u
 }
 
-# The tag is the same after every build, so applying alone would not replace what runs.
+# The tag is the same after every build, so applying alone would not replace what runs. The restart also resets the
+# counters, so that Prometheus shows only the denials of this run.
 replace_guard() {
   local built='' earlier='' before
   if is_installed docker; then built="$(docker image inspect --format '{{.Id}}' "$image")"; fi
@@ -178,11 +178,11 @@ replace_guard() {
   fi
   before="$(list_running_images)"
   story_install_guard "$(story_folder webhook)"
-  if [ -n "$earlier" ] && [ "$earlier" != "$built" ]; then
+  if [ -n "$earlier" ]; then
     story_run rollout restart -n etcd-guard deployment/etcd-guard
     story_wait_for_guard
     # minikube before mid-2026 silently keeps an image that is in use (kubernetes/minikube#23023).
-    if [ "$earlier" != 'not known' ] && [ "$before" = "$(list_running_images)" ]; then
+    if [ "$earlier" != 'not known' ] && [ "$earlier" != "$built" ] && [ "$before" = "$(list_running_images)" ]; then
       die "the cluster still runs the earlier image: scripts/minikube-demo.sh$(print_kind_flag) --down, then try again"
     fi
   else
@@ -200,6 +200,9 @@ print_commands_to_try() {
   printf '  kubectl get etcdguards -n etcd\n'
   printf '  kubectl delete pod -n etcd etcd-0 --dry-run=server\n'
   printf '  kubectl port-forward -n etcd-guard service/etcd-guard 8080    # http://127.0.0.1:8080: status, /metrics\n'
+  printf '\nTo see the denials in a browser, run this command and open the address below it:\n\n'
+  printf '  kubectl --kubeconfig %q port-forward -n etcd-guard deployment/prometheus 9090\n' "$KUBECONFIG"
+  printf '  %s\n' "$(story_print_query_url)"
 }
 
 missing=''

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # A walkthrough of deploy/webhook and deploy/etcd on any cluster: install both, see denied and allowed requests, and
-# look at the counters. Every step prints its kubectl commands, checks the outcome, and exits with code 1 if that is
-# wrong. Sourced; the caller sets
+# query the denials in Prometheus. Every step prints its kubectl commands, checks the outcome, and exits with code 1 if
+# that is wrong. Sourced; the caller sets
 #
 #   root       the repository
 #   kubectl    an array: the program and the arguments that choose the cluster
@@ -22,6 +22,9 @@
 : "${story_namespace:=etcd}" "${story_guard:=etcd}" "${story_statefulset:=etcd}" "${story_timeout:=300}"
 
 story_step=0
+# How many of the walkthrough's own commands were denied.
+story_denials=0
+story_query="sum by (operation, reason) (etcdguard_denials_total{namespace=\"$story_namespace\"}) > 0"
 
 story_say() { printf '# %s\n' "$*"; }
 
@@ -43,9 +46,20 @@ story_fail() {
 
 story_ask() { "${kubectl[@]}" "$@"; }
 
+# story_quote ARGUMENT...: prints each argument after a space, quoted if a shell would interpret it.
+story_quote() {
+  local argument quote="'\\''"
+  for argument in "$@"; do
+    case "$argument" in
+      '' | *[!A-Za-z0-9_./:=,@-]*) argument=${argument//\'/$quote} && printf " '%s'" "$argument" ;;
+      *) printf ' %s' "$argument" ;;
+    esac
+  done
+}
+
 # story_show ARGUMENT...: prints a kubectl command and runs it. Sets story_output and story_code.
 story_show() {
-  printf '$ kubectl %s\n' "$*"
+  printf '$ kubectl%s\n' "$(story_quote "$@")"
   story_code=0
   story_output="$(story_ask "$@" 2>&1)" || story_code=$?
   if [ -n "$story_output" ]; then printf '%s\n' "$story_output"; fi
@@ -59,7 +73,7 @@ story_run() {
 }
 
 # story_until WHAT COMMAND...: retries the command until it succeeds. The command may report its progress in
-# story_progress. A pod of etcd-guard or of etcd in a crash loop ends the wait, and its last log lines are printed.
+# story_progress. If one of the walkthrough's pods is in a crash loop, the wait ends with that pod's last log lines.
 story_until() {
   local what="$1" deadline=$((SECONDS + story_timeout)) said='' next_check=$SECONDS
   shift
@@ -83,7 +97,7 @@ story_until() {
 story_fail_on_crash_loop() {
   local namespace pod
   read -r namespace pod < <(
-    story_ask get pods -A -l 'app.kubernetes.io/name in (etcd, etcd-guard)' -o 'jsonpath={range .items[*]}{.metadata.namespace}{"|"}{.metadata.name}{"|"}{.status.containerStatuses[*].state.waiting.reason}{"|"}{.status.containerStatuses[*].restartCount}{"\n"}{end}' 2>/dev/null |
+    story_ask get pods -A -l 'app.kubernetes.io/name in (etcd, etcd-guard, prometheus)' -o 'jsonpath={range .items[*]}{.metadata.namespace}{"|"}{.metadata.name}{"|"}{.status.containerStatuses[*].state.waiting.reason}{"|"}{.status.containerStatuses[*].restartCount}{"\n"}{end}' 2>/dev/null |
       awk -F'|' -v own="$story_namespace" '
         ($1 == own || $1 == "etcd-guard") && $3 ~ /CrashLoopBackOff/ &&
           $4 ~ /([2-9]|[1-9][0-9])( |$)/ && !found++ { print $1, $2 }'
@@ -148,13 +162,18 @@ story_list_uids() {
 
 # Whether the Deployment's new pods serve, its old ones are gone, and the caBundle is written.
 story_guard_is_ready() {
-  local generation observed wanted updated available all bundle
+  local generation observed wanted updated available all terminating bundle
   IFS='|' read -r generation observed wanted updated available all < <(
     story_ask get deployment etcd-guard -n etcd-guard -o 'jsonpath={.metadata.generation}|{.status.observedGeneration}|{.spec.replicas}|{.status.updatedReplicas}|{.status.availableReplicas}|{.status.replicas}{"\n"}'
   ) || return 1
   story_progress="$(story_describe_pods etcd-guard etcd-guard)"
   [ "$generation" = "$observed" ] && [ "$wanted" = "$updated" ] && [ "$wanted" = "$available" ] &&
     [ "$wanted" = "$all" ] || return 1
+  # The status omits terminating pods. They still answer requests, and would take their counters with them.
+  terminating="$(story_ask get pods -n etcd-guard -l app.kubernetes.io/name=etcd-guard \
+    -o 'jsonpath={.items[*].metadata.deletionTimestamp}')" || return 1
+  story_progress='the old pods are terminating'
+  [ -z "$terminating" ] || return 1
   bundle="$(story_ask get validatingwebhookconfiguration etcd-guard \
     -o 'jsonpath={.webhooks[0].clientConfig.caBundle}')"
   story_progress='the caBundle is not written yet'
@@ -263,6 +282,7 @@ story_expect_refusal() {
   esac
   left="$(story_ask get pod "$1" -n "$story_namespace" -o 'jsonpath={.metadata.uid}{.metadata.deletionTimestamp}')"
   [ "$left" = "$3" ] || story_fail "$1 was refused, but has been deleted or replaced"
+  story_denials=$((story_denials + 1))
   story_say "$1 is still there"
 }
 
@@ -341,42 +361,7 @@ story_is_another_revision() {
   [ -z "$(comm -12 <(printf '%s\n' "$1") <(story_list_uids))" ]
 }
 
-# --- metrics and Events ---
-
-# story_fetch_metrics POD: prints the metrics of one replica, by port-forward to a free port.
-story_fetch_metrics() (
-  log="$(mktemp)"
-  # Not called through a function: kill would reach the subshell instead of kubectl.
-  "${kubectl[@]}" port-forward -n etcd-guard "pod/$1" :8080 --address 127.0.0.1 >"$log" 2>&1 &
-  pid=$!
-  trap 'kill "$pid" 2>/dev/null; rm -f "$log"' EXIT
-  for _ in $(seq 100); do
-    port="$(sed -n 's/^Forwarding from 127\.0\.0\.1:\([0-9]*\) .*/\1/p' "$log")"
-    if [ -n "$port" ]; then
-      curl -fsS --max-time 10 "http://127.0.0.1:$port/metrics"
-      exit
-    fi
-    kill -0 "$pid" 2>/dev/null || break
-    sleep 0.1
-  done
-  cat "$log" >&2
-  exit 1
-)
-
-# Each replica counts for itself, so they are added up, as Prometheus would.
-story_check_metrics() {
-  local pod metrics='' denials
-  story_announce 'The metrics count the denials'
-  for pod in $(story_ask get pods -n etcd-guard -l app.kubernetes.io/name=etcd-guard \
-    -o 'jsonpath={.items[*].metadata.name}'); do
-    printf '$ kubectl port-forward -n etcd-guard pod/%s :8080\n' "$pod"
-    metrics="$metrics$(story_fetch_metrics "$pod")"$'\n' || story_fail "the metrics of $pod can't be read"
-  done
-  denials="$(printf '%s' "$metrics" |
-    awk '/^etcdguard_denials_total/ && $2 > 0 { sum[$1] += $2 } END { for (one in sum) print one, sum[one] }' | sort)"
-  printf '%s\n' "$denials"
-  case "$denials" in *'reason="LeaderProtected"'*) ;; *) story_fail 'the refusal of the leader was not counted' ;; esac
-}
+# --- Events and Prometheus ---
 
 story_check_events() {
   story_announce 'Events report the denials'
@@ -385,9 +370,63 @@ story_check_events() {
   case "$story_output" in *LeaderProtected*) ;; *) story_fail 'the refusal of the leader left no Event' ;; esac
 }
 
+# Prints the log line of each denial that the replicas have counted, so without dry runs.
+story_list_logged_denials() {
+  story_ask logs -n etcd-guard -l app.kubernetes.io/name=etcd-guard --tail=-1 |
+    awk -v namespace="\"namespace\":\"$story_namespace\"" \
+      '/"msg":"decided"/ && /"decision":"deny"/ && !/"dryRun":true/ && index($0, namespace)'
+}
+
+# Reads log lines of denials, and prints their numbers as promtool prints the result of story_query.
+story_count_denials() {
+  sed -n 's/.*"operation":\("[a-z]*"\).*"reason":\("[A-Za-z]*"\).*/{operation=\1, reason=\2}/p' |
+    awk '{ count[$0]++ } END { for (labels in count) print labels, "=>", count[labels] }' | sort
+}
+
+# story_query_prometheus story_ask|story_run
+story_query_prometheus() {
+  "$1" exec -n etcd-guard deployment/prometheus -- promtool query instant http://127.0.0.1:9090 "$story_query"
+}
+
+# story_prometheus_counts EXPECTED: a new Prometheus has yet to scrape, and an old one may still count former replicas.
+story_prometheus_counts() {
+  local counted
+  story_progress='it does not answer queries'
+  counted="$(story_query_prometheus story_ask 2>/dev/null | sed -n 's/ @\[.*//p' | sort)" || return 1
+  story_progress="it counts ${counted:-nothing}, but the replicas have logged $1"
+  story_progress="${story_progress//$'\n'/; }"
+  [ "$counted" = "$1" ]
+}
+
+# The number of denials varies, because the StatefulSet controller retries during the rolling restart. The replicas'
+# logs tell its denials from those of the walkthrough's commands.
+story_check_prometheus() {
+  local denials own retries controller='"user":"system:serviceaccount:kube-system:statefulset-controller"'
+  story_announce 'Prometheus counts the denials'
+  (cd "$root" && story_run apply -f deploy/example-prometheus.yaml) || exit 1
+  story_run rollout status -n etcd-guard deployment/prometheus --timeout="${story_timeout}s"
+  denials="$(story_list_logged_denials)" || story_fail "the logs of etcd-guard can't be read"
+  read -r own retries < <(
+    awk -v controller="$controller" 'NF { count[index($0, controller) > 0]++ } END { print count[0] + 0, count[1] + 0 }' \
+      <<<"$denials"
+  )
+  [ "$own" -eq "$story_denials" ] ||
+    story_fail "$story_denials commands were denied, but the replicas have logged $own such denials"
+  story_until 'Prometheus' story_prometheus_counts "$(story_count_denials <<<"$denials")"
+  story_query_prometheus story_run
+  story_say "as in the replicas' logs: $own for the commands above, $retries for the rolling restart, which retries"
+}
+
+story_print_query_url() {
+  printf 'http://127.0.0.1:9090/graph?g0.expr=%s\n' "$(
+    sed 's/ /%20/g; s/"/%22/g; s/(/%28/g; s/)/%29/g; s/,/%2C/g; s/=/%3D/g; s/>/%3E/g; s/{/%7B/g; s/}/%7D/g' <<<"$story_query"
+  )"
+}
+
 # --- the whole walkthrough ---
 
-# story_tell: runs all steps after the installation. etcd must be steady.
+# story_tell: runs all steps after the installation. etcd must be steady, and etcd-guard's pods must be new,
+# because they count the denials since their start.
 story_tell() {
   story_write
   story_show_leader
@@ -398,7 +437,7 @@ story_tell() {
   story_restart_etcd
   story_read_back
   story_check_events
-  story_check_metrics
+  story_check_prometheus
 }
 
 # story_remove: removes etcd-guard, and this etcd with its data.

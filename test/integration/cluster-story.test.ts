@@ -73,3 +73,35 @@ test("prints kubectl's log lines, but leaves them out of the output that a step 
   expect(printed).toContain(logLine);
   expect(checked).toBe('Warning: slow\nvalue');
 });
+
+async function runStory(kubectl: string, ...steps: readonly string[]) {
+  const script = [
+    'set -euo pipefail',
+    `answer() { ${kubectl}; }`,
+    `root='${ROOT}' kubectl=(answer)`,
+    '. "$root/scripts/lib/cluster-story.sh"',
+    ...steps,
+  ].join('\n');
+  return execa('bash', ['-c', script, 'story'], { reject: false, cwd: scratch.path });
+}
+
+test('prints commands that a shell reads as the same arguments', async () => {
+  const { stdout } = await runStory(
+    `printf '[%s]' "$@"`,
+    `shown="$(story_show exec 'up{job="a"} > 0' "it's" '' '$HOME' | sed -n 's/^. kubectl/answer/p')"`,
+    'eval "$shown"',
+  );
+  expect(stdout).toBe(`[exec][up{job="a"} > 0][it's][][$HOME]`);
+});
+
+test.each([
+  ['is ready once its old pods are gone', '', 0],
+  ['is not ready while an old pod is terminating', '2030-01-31T12:00:00Z', 1],
+])('etcd-guard %s', async (_, deletionTimestamp, expected) => {
+  const kubectl = `case "$*" in
+    'get deployment'*) echo '3|3|2|2|2|2' ;;
+    *deletionTimestamp*) echo '${deletionTimestamp}' ;;
+    *caBundle*) echo bundle ;;
+  esac`;
+  expect(await runStory(kubectl, 'story_guard_is_ready')).toMatchObject({ exitCode: expected, stderr: '' });
+});

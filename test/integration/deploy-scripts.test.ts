@@ -9,7 +9,7 @@ import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 
-const BASICS = ['bash', 'cat', 'dirname', 'grep', 'mkdir', 'rm', 'sed'];
+const BASICS = ['awk', 'bash', 'cat', 'dirname', 'grep', 'mkdir', 'rm', 'sed', 'sort'];
 const OWN = 'etcd-guard';
 
 let scratch: TemporaryDirectory;
@@ -74,8 +74,8 @@ const runE2eCluster = (...args: readonly string[]) =>
 
 describe('scripts/minikube-demo.sh', () => {
   test.each([
-    [[], ['minikube', 'kubectl', 'curl']],
-    [['--kind'], ['kind', 'kubectl', 'curl', 'docker']],
+    [[], ['minikube', 'kubectl']],
+    [['--kind'], ['kind', 'kubectl', 'docker']],
     [['--down'], ['minikube']],
   ])('%j names all missing tools at once, and where to get them', async (args, missing) => {
     const { code, said } = await runDemo(...args);
@@ -85,7 +85,7 @@ describe('scripts/minikube-demo.sh', () => {
   });
 
   test('says that the docker daemon does not answer', async () => {
-    await stubProgram(['minikube', 'kubectl', 'curl']);
+    await stubProgram(['minikube', 'kubectl']);
     await stubProgram(['docker'], 'exit 1');
     const { code, said, calls } = await runDemo();
     expect(code).toBe(1);
@@ -104,7 +104,7 @@ describe('scripts/minikube-demo.sh', () => {
   });
 
   test("stops if the cluster can't be started, and touches only its own kubeconfig", async () => {
-    await stubProgram(['kubectl', 'curl', 'docker']);
+    await stubProgram(['kubectl', 'docker']);
     await stubProgram(['minikube'], 'exit 70');
     const { code, said, calls } = await runDemo();
     expect(code).toBe(1);
@@ -116,6 +116,15 @@ describe('scripts/minikube-demo.sh', () => {
     expect(start).toContain(`KUBECONFIG=${kubeconfig('minikube')}`);
     expect(more).toEqual([]);
     await expect(stat(join(scratch.path, 'of-the-user'))).rejects.toMatchObject({ code: 'ENOENT' });
+  });
+
+  test('restarts etcd-guard in a second run with the same image, so that it counts from zero', async () => {
+    await stubProgram(['kind']);
+    await stubProgram(['docker'], 'echo sha256:same');
+    // The failure ends the demo.
+    await stubProgram(['kubectl'], 'case "$*" in *restart*) exit 1 ;; *) echo sha256:same ;; esac');
+    const { calls } = await runDemo('--kind');
+    expect(calls).toContainEqual(expect.stringContaining('rollout restart -n etcd-guard deployment/etcd-guard'));
   });
 
   test('rejects unknown arguments', async () => {

@@ -97,6 +97,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/audit-manifests.test.ts': ['current kubectl', 'helm'],
   'test/integration/audit-queries.test.ts': ['helm', 'jq'],
   'test/integration/chart-values.test.ts': ['helm', 'history'],
+  'test/integration/cluster-story-prometheus.test.ts': ['prometheus', 'promtool'],
   'test/integration/cluster.test.ts': ETCD,
   'test/integration/command-line.test.ts': ETCD,
   'test/integration/completion.test.ts': ['tmux', 'zsh', 'fish'],
