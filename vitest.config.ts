@@ -14,6 +14,9 @@ import {
 if (process.env['FUZZ_SEED'] === 'random') process.stderr.write(`FUZZ_SEED=${SEED}\n`);
 process.env['FUZZ_SEED'] = String(SEED);
 
+// If no cluster is configured, kubectl and Helm try this address instead of localhost:8080, and reject it.
+process.env['KUBERNETES_MASTER'] = '/the-test-configured-no-cluster';
+
 /** Random searches, models and fuzzers. */
 const MODEL = [
   'test/decision/{naive,properties,simulation,unread-pods}.test.ts',

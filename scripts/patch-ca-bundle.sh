@@ -48,6 +48,8 @@ while [ $# -gt 0 ]; do
   shift
 done
 read -ra kubectl <<<"${KUBECTL:-kubectl}"
+# If no cluster is configured, kubectl tries this address instead of localhost:8080, and rejects it.
+export KUBERNETES_MASTER="${KUBERNETES_MASTER:-/the-kubeconfig-selects-no-cluster}"
 for program in "${kubectl[0]}" openssl base64; do
   command -v "$program" >/dev/null || die "$program is not installed"
 done

@@ -32,6 +32,8 @@ for argument in "$@"; do
   esac
 done
 read -ra kubectl <<<"${KUBECTL:-kubectl}"
+# If no cluster is configured, kubectl tries this address instead of localhost:8080, and rejects it.
+export KUBERNETES_MASTER="${KUBERNETES_MASTER:-/the-kubeconfig-selects-no-cluster}"
 command -v "${kubectl[0]}" >/dev/null || { say "${kubectl[0]} is not installed"; exit 1; }
 
 failed=''

@@ -71,6 +71,8 @@ elif [ -n "$ca_file" ]; then
   die '--ca requires --signer'
 fi
 read -ra kubectl <<<"${KUBECTL:-kubectl}"
+# If no cluster is configured, kubectl tries this address instead of localhost:8080, and rejects it.
+export KUBERNETES_MASTER="${KUBERNETES_MASTER:-/the-kubeconfig-selects-no-cluster}"
 command -v openssl >/dev/null || die 'openssl is not installed'
 if [ -n "$signer$secret" ]; then
   command -v "${kubectl[0]}" >/dev/null || die "${kubectl[0]} is not installed"

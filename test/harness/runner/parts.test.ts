@@ -17,6 +17,8 @@ const PART_PATTERNS: readonly (readonly [RegExp, string])[] = [
   [/\.startScheduler\(/, 'kube-scheduler'],
   [/\bfindCurrentKubectl\(/, 'current kubectl'],
   [/\bfindHelmBinary\(/, 'helm'],
+  [/^import \{[^}]*\bHELM_MAJORS\b/m, 'helm 3'],
+  [/^import \{[^}]*\bHELM_MAJORS\b/m, 'helm 4'],
   [/\bfindLoginEtcd\(/, 'login etcd'],
   [/\bfindNewerEtcd\(/, 'newer etcd'],
   [/\bfindOtherNode\(/, 'other Nodes'],

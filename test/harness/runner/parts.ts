@@ -64,6 +64,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/guard-down.test.ts': [...KUBERNETES, 'current kubectl', 'helm', 'history'],
   'test/e2e/held-rollout.test.ts': CONTROLLERS,
   'test/e2e/helm-uninstall.test.ts': [...CONTROLLERS, 'helm'],
+  'test/e2e/helm-versions.test.ts': [...CONTROLLERS, 'helm', 'helm 3', 'helm 4', 'history'],
   'test/e2e/init.test.ts': [...CONTROLLERS, 'linux'],
   'test/e2e/injection.test.ts': CONTROLLERS,
   'test/e2e/installation.test.ts': [...CONTROLLERS, 'current kubectl', 'helm', 'history'],
@@ -112,6 +113,8 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/etcd-upgrade.test.ts': [...ETCD, 'newer etcd'],
   'test/integration/fake-etcd.test.ts': ETCD,
   'test/integration/harness.test.ts': [...ETCD, 'promtool', 'strace'],
+  'test/integration/kube-prometheus-stack.test.ts': ['current kubectl', 'helm'],
+  'test/integration/no-cluster.test.ts': ['current kubectl', 'helm', 'openssl'],
   'test/integration/node-releases.test.ts': ['other Nodes'],
   'test/integration/release-links.test.ts': ['current kubectl', 'helm'],
   'test/integration/release.test.ts': ['helm'],
@@ -134,6 +137,7 @@ const OLDEST = ['certificates', 'crd', 'deploy', 'installation', 'locks', 'webho
 /** The files that `scripts/test.sh ci` leaves to the nightly run. */
 const NIGHTLY = [
   // They vary only a version.
+  'e2e/helm-versions',
   'e2e/node-releases',
   'e2e/upgrade',
   'integration/etcd-upgrade',

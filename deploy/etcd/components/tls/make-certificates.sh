@@ -24,6 +24,8 @@ days="${DAYS:-365}"
 domain="etcd.$namespace.svc"
 
 read -ra kubectl <<<"${KUBECTL:-kubectl}"
+# If no cluster is configured, kubectl tries this address instead of localhost:8080, and rejects it.
+export KUBERNETES_MASTER="${KUBERNETES_MASTER:-/the-kubeconfig-selects-no-cluster}"
 
 say() { printf 'make-certificates.sh: %s\n' "$*" >&2; }
 for tool in openssl "${kubectl[0]}"; do
