@@ -18,15 +18,15 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
 # shellcheck source=scripts/lib/programs.sh
 . "$root/scripts/lib/programs.sh"
 
-helm_3=3.19.0
-release=4.2.0 # conda-forge/kubernetes-helm
-
 major=''
 case "$*" in
   '') ;;
-  '--major 3') major=3 release="$helm_3" ;;
-  '--major 4') major=4 ;;
+  '--major '[34]) major="$2" ;;
   *) setup_usage "$1" ;;
+esac
+case "$major" in
+  3) release=3.19.0 ;; # conda-forge/kubernetes-helm
+  *) release=4.2.0 ;; # conda-forge/kubernetes-helm
 esac
 
 fetch_release() {

@@ -4,7 +4,8 @@
 #
 #   scripts/kubectl.sh [--help]
 #
-# The first that is new enough: the one in the PATH, among KUBEBUILDER_ASSETS, of scripts/kubernetes.sh.
+# The one in KUBEBUILDER_ASSETS if that is set, and otherwise the one in the PATH. If it is missing or too old, the
+# one of scripts/kubernetes.sh.
 # Exit code: 2 if KUBEBUILDER_ASSETS names what can't be used, 3 if there is none.
 set -euo pipefail
 
@@ -20,7 +21,8 @@ take_if_new_enough() {
   if [ "${minor:-0}" -ge 21 ]; then printf '%s\n' "$1"; exit; fi
 }
 
-take_if_new_enough "$(command -v kubectl)"
+# The tests set the variable, so that they don't depend on the machine's kubectl.
+[ -n "${KUBEBUILDER_ASSETS:-}" ] || take_if_new_enough "$(command -v kubectl)"
 for assets in "${KUBEBUILDER_ASSETS:-}" ''; do
   found="$(KUBEBUILDER_ASSETS="$assets" "$root/scripts/kubernetes.sh")" || exit
   take_if_new_enough "$found/kubectl"

@@ -40,7 +40,7 @@ jobs:
         uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/etcd-guard
-          key: programs-${{ runner.os }}-${{ runner.arch }}-${{ env.PARTS }}-${{ hashFiles('scripts/kubernetes.sh', 'scripts/helm.sh', 'scripts/other-node.sh', 'scripts/newer-etcd.sh', 'scripts/login-etcd.sh', 'scripts/lib/programs.sh', 'scripts/lib/etcd.sh') }}
+          key: programs-${{ runner.os }}-${{ runner.arch }}-${{ env.PARTS }}-${{ hashFiles('scripts/*.sh', 'scripts/lib/*.sh') }}
       # promtool comes with prometheus, whose service would only take a port.
       - name: Install what scripts/test.sh may not install without root
         run: |

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { CHART } from '../../scripts/chart/files.ts';
 import { listComponents } from '../../scripts/chart/samples.ts';
 import { parseConfig } from '../../src/cli/options.ts';
+import { renderNotes } from '../deploy/chart-notes.ts';
 import { DEPLOY, findOnly, parseObjects, renderTogether, ROOT, type Manifest } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
@@ -118,13 +119,9 @@ const choiceSets = Array.from({ length: Math.max(...choices.map(({ length }) => 
   choices.flatMap((all) => all[index] ?? []).join(','),
 );
 
-async function runHelm(command: readonly string[], settings: readonly string[]): Promise<string> {
-  const args = [...command, 'etcd-guard', join(ROOT, CHART), ...settings.map((setting) => `--set=${setting}`)];
-  return (await execa(helm, args, { env: { KUBECONFIG: '/dev/null' } })).stdout;
-}
-
 async function renderChart(settings: readonly string[], kubernetes = '1.36.0'): Promise<readonly Manifest[]> {
-  return parseObjects(await runHelm(['template', `--kube-version=${kubernetes}`], settings));
+  const flags = [`--kube-version=${kubernetes}`, ...settings.map((setting) => `--set=${setting}`)];
+  return parseObjects((await execa(helm, ['template', 'etcd-guard', join(ROOT, CHART), ...flags])).stdout);
 }
 
 describe('the chart with mode=audit', () => {
@@ -145,8 +142,7 @@ describe('the chart with mode=audit', () => {
     ['without', ['certificate.source=secret', 'webhook.failurePolicy=Ignore']],
     ['with', ['autoProtect.enabled=true', 'autoProtect.deletionProtection=true']],
   ])('has notes that show the mode and claim no protection, %s auto-protect', async (_, settings) => {
-    const output = await runHelm(['install', '--dry-run=client'], [...settings, 'mode=audit']);
-    const notes = output.slice(output.indexOf('\nNOTES:'));
+    const notes = await renderNotes(`--set=${settings.join()},mode=audit`);
     expect(notes).toContain('AUDIT MODE');
     expect(notes.match(/protect\w*( nothing)?/gi)).toEqual(['protects nothing']);
   });

@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { CHART } from '../../scripts/chart/files.ts';
+import { renderNotes } from '../deploy/chart-notes.ts';
 import { findOnly, parseObjects, ROOT } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { LAST_OF_0_4, readEarlierFile } from '../harness/programs/earlier-program.ts';
+import { LAST_OF_0_4, LATEST_RELEASE, readEarlierFile } from '../harness/programs/earlier-program.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 
@@ -173,9 +174,8 @@ describe('with hostNetwork', () => {
     [10_443, false],
     [10_250, false],
   ])('webhook.port %d makes the notes advise hostNetwork.port: %s', async (port, isAdvised) => {
-    const values = { webhook: { port }, hostNetwork: { enabled: true } };
-    const output = await runHelm(values, 'install', 'etcd-guard', join(ROOT, CHART), '--dry-run=client');
-    expect(output.includes(`--set hostNetwork.port=${port}`)).toBe(isAdvised);
+    const notes = await renderNotes(`--set=webhook.port=${port},hostNetwork.enabled=true`);
+    expect(notes.includes(`--set hostNetwork.port=${port}`)).toBe(isAdvised);
   });
 });
 
@@ -192,12 +192,18 @@ test.each([
   });
 });
 
-test("the latest release's defaults, which --reuse-values keeps, render the same", async ({ onTestFinished }) => {
-  const chart = await createTemporaryDirectory('reused-values');
-  onTestFinished(() => chart.remove());
-  await cp(join(ROOT, CHART), chart.path, { recursive: true });
-  await writeFile(join(chart.path, 'values.yaml'), await readEarlierFile(`${CHART}/values.yaml`, LAST_OF_0_4));
-  for (const values of [{}, { hostNetwork: { enabled: true } }, { mode: 'audit' }]) {
-    expect(await render(values, chart.path)).toEqual(await render(values));
-  }
-});
+test.for([
+  ['the latest release', LATEST_RELEASE],
+  ['0.4.1', LAST_OF_0_4],
+] as const)(
+  'the defaults of %s, which --reuse-values keeps, render the same',
+  async ([, revision], { onTestFinished }) => {
+    const chart = await createTemporaryDirectory('reused-values');
+    onTestFinished(() => chart.remove());
+    await cp(join(ROOT, CHART), chart.path, { recursive: true });
+    await writeFile(join(chart.path, 'values.yaml'), await readEarlierFile(`${CHART}/values.yaml`, revision));
+    for (const values of [{}, { hostNetwork: { enabled: true } }, { mode: 'audit' }]) {
+      expect(await render(values, chart.path)).toEqual(await render(values));
+    }
+  },
+);

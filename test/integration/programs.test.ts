@@ -71,6 +71,35 @@ describe('KUBEBUILDER_ASSETS', () => {
   });
 });
 
+describe('scripts/kubectl.sh', () => {
+  const PRINT_VERSION = `echo '"minor": "36"'`;
+
+  test("prefers the kubectl of KUBEBUILDER_ASSETS to the machine's", async () => {
+    await stubProgram(join(scratch, 'bin/kubectl'), PRINT_VERSION);
+    await stubProgram(join(assets, 'kubectl'), PRINT_VERSION);
+    expect((await run('scripts/kubectl.sh', assets)).stdout).toBe(join(assets, 'kubectl'));
+    expect((await run('scripts/kubectl.sh')).stdout).toBe(join(scratch, 'bin/kubectl'));
+  });
+});
+
+describe('scripts/helm.sh', () => {
+  test.each([
+    ['v3.21.4', '', 'bin/helm'],
+    ['v3.21.4', '--major 3', 'bin/helm'],
+    ['v3.21.4', '--major 4', 'helm-4'],
+    ['v4.0.0', '--major 3', 'helm-3'],
+    ['v4.0.0', '--major 4', 'bin/helm'],
+    ['v3.16.3', '', 'helm-4'],
+    ['v3.16.3', '--major 3', 'helm-3'],
+  ])('with Helm %s in the PATH and the flags "%s" takes %s', async (version, flags, taken) => {
+    const script = await readFile(join(ROOT, 'scripts/helm.sh'), 'utf8');
+    for (const [, pinned] of script.matchAll(/\brelease=([\d.]+)/g))
+      await stubProgram(join(cache, `helm-${pinned}/helm`));
+    await stubProgram(join(scratch, 'bin/helm'), `echo ${version}`);
+    expect((await run(`scripts/helm.sh ${flags}`)).stdout).toContain(`/${taken}`);
+  });
+});
+
 describe('scripts/kubernetes.sh', () => {
   let version: string;
   let release: string;
