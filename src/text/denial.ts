@@ -12,7 +12,7 @@ export interface DenialParts {
   readonly why: readonly string[];
   /** Suggested steps: the best first, the override last. */
   readonly next: readonly Advice[];
-  /** The figures behind the denial, such as the voter counts. Printed last, in brackets. */
+  /** The figures behind the denial, such as the voter counts. Printed after the steps, in brackets. */
   readonly details?: string;
 }
 
@@ -27,6 +27,20 @@ export function formatDenial({ why, next, details = '' }: DenialParts): string {
   });
   const lines = [...why.map(toSingleLine), ...steps, details && `[${toSingleLine(details)}]`];
   return lines.filter((line) => line !== '').join('\n');
+}
+
+/**
+ * Adds the line that names the reason, for `etcd-guard explain`. Only the response to a review needs it: Events, logs
+ * and `etcd-guard check` have a field for the reason.
+ */
+export function appendReason(denial: string, reason: string): string {
+  return `${denial}\nReason: ${reason}`;
+}
+
+/** Undoes `appendReason`. Returns the denial unchanged if it does not end with this reason. */
+export function removeReason(denial: string, reason: string): string {
+  const line = appendReason('', reason);
+  return denial.endsWith(line) ? denial.slice(0, -line.length) : denial;
 }
 
 /** Returns what a denial says before its first step, as a single line. */

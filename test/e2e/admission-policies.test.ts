@@ -117,7 +117,7 @@ describe('while etcd-guard is not running', () => {
     if (!taken) return;
     await waitForExitCode(1);
     const { stderr } = await remove('etcd-0');
-    expect(stderr).toContain(`${KEPT}etcd-0 is labelled etcd-guard.io/role: leader.`);
+    expect(stderr).toContain(`${KEPT}etcd-0 is labelled etcd-guard.io/role: leader. Reason: LeaderProtected. `);
     expect(await remove('etcd-1')).toMatchObject({ exitCode: 0 });
 
     // Run the command that the denial prints.

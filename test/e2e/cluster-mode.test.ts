@@ -272,7 +272,9 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       expect(refusal.stderr).toContain(
         `Error from server (Forbidden): ${REFUSED}${leader.name} leads etcd cluster default/etcd.\nNext: evict it, `,
       );
-      expect(refusal.stderr).toMatch(new RegExp(`\\[member ${leader.id}, term \\d+; 3/3 voters healthy, quorum 2]$`));
+      expect(refusal.stderr).toMatch(
+        new RegExp(`\\[member ${leader.id}, term \\d+; 3/3 voters healthy, quorum 2]\nReason: LeaderProtected$`),
+      );
       expect(refusal.stderr).toContain(`Or delete a follower: ${first.name}, ${second.name}.`);
       expect(await readEntries()).toStrictEqual([]);
       await expectToStay(leader);

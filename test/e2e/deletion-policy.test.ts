@@ -273,6 +273,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     await expectRefused(etcd);
     const refusal = await tryDelete(etcd[kind]);
     expect(refusal).toContain(`etcd cluster shop-${count}/etcd, which has deletion protection`);
+    expect(refusal).toContain('. Reason: DeletionProtected. ');
     expect(refusal).toContain('on again afterwards if you keep this etcd');
     expect(refusal).not.toMatch(/\n|commit|owner/);
     await paste(refusal, 'kubectl patch etcdguard');

@@ -53,11 +53,13 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       const refused = await etcd.remove(second.name);
       expect(refused.exitCode).toBe(1);
       expect(refused.stderr).toMatch(
-        new RegExp(`^${escapeRegExp(FORBIDDEN)}${second.name} ${waitPattern(first.name)}$`),
+        new RegExp(`^${escapeRegExp(FORBIDDEN)}${second.name} ${waitPattern(first.name)}\nReason: QuorumAtRisk$`),
       );
       const leading = await etcd.remove(leader.name);
       expect(leading.stderr).toMatch(
-        new RegExp(`${leader.name} leads etcd cluster default/etcd and ${waitPattern(first.name)}$`),
+        new RegExp(
+          `${leader.name} leads etcd cluster default/etcd and ${waitPattern(first.name)}\nReason: LeaderProtected$`,
+        ),
       );
 
       // The broken pod can be deleted repeatedly, without waiting for a reservation to expire.
@@ -130,7 +132,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       const expectBothToAdviseEviction = async (): Promise<void> => {
         for (const replica of cluster.replicas) {
           const { message } = await getRefusal(replica, review);
-          expect(message).toMatch(/\nNext: evict it, .+ 3\/3 voters healthy, quorum 2]$/s);
+          expect(message).toMatch(/\nNext: evict it, .+ 3\/3 voters healthy, quorum 2]\nReason: LeaderProtected$/s);
         }
       };
       const replaceFirst = async (): Promise<void> => {
@@ -159,7 +161,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await etcd.replace(first);
       const refused = await etcd.remove(second.name);
       expect(refused.stderr).toMatch(
-        new RegExp(`^${escapeRegExp(FORBIDDEN)}${second.name} ${waitPattern(first.name)}$`),
+        new RegExp(`^${escapeRegExp(FORBIDDEN)}${second.name} ${waitPattern(first.name)}\nReason: QuorumAtRisk$`),
       );
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
       const since = new Date();
@@ -234,7 +236,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(message).toMatch(
         new RegExp(
           `^(${candidate.name} leads|Leadership of) etcd cluster default/moving( is being transferred to ` +
-            `${candidate.name})?[^]+${FACTS}$`,
+            `${candidate.name})?[^]+${FACTS}\nReason: LeaderProtected$`,
         ),
       );
       await etcd.etcd.moveLeader(candidate.name);
@@ -251,7 +253,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       const waiting = await getRefusal(cluster.replicas[0], await buildReview(etcd, first.name));
       expect(waiting.message).toMatch(
         new RegExp(
-          `^Leadership of etcd cluster default/moving is being transferred to ${first.name}\\.\nNext: retry in a few seconds\\.\n${FACTS}$`,
+          `^Leadership of etcd cluster default/moving is being transferred to ${first.name}\\.\nNext: retry in a few seconds\\.\n${FACTS}\nReason: LeaderProtected$`,
         ),
       );
       const late = await getRefusal(cluster.replicas[1], evictionReview(leader.name));
@@ -360,7 +362,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
             asked === eviction ? { code: 429, reason: 'TooManyRequests' } : { code: 500, reason: 'InternalError' },
           );
           expect(message).toMatch(
-            /^etcd-guard can't find out what is guarded: .*the API server.*\. Next: retry once the API server answers\.$/,
+            /^etcd-guard can't find out what is guarded: .*the API server.*\. Next: retry once the API server answers\.\nReason: InternalError$/,
           );
         }
         await until('the Lease is given up', async () => (await countLeaseHolders()) === 0, { timeoutMs: 60_000 });
@@ -402,7 +404,9 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await etcd.replace(first);
       await etcd.waitUntilDown(first.name);
       const held = await etcd.remove(second.name);
-      expect(held.stderr).toMatch(new RegExp(`^${escapeRegExp(FORBIDDEN)}${second.name} ${waitPattern(first.name)}$`));
+      expect(held.stderr).toMatch(
+        new RegExp(`^${escapeRegExp(FORBIDDEN)}${second.name} ${waitPattern(first.name)}\nReason: QuorumAtRisk$`),
+      );
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
 
       // Repair it by replacing first the member and then the pod.
@@ -433,7 +437,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         new RegExp(
           `^${escapeRegExp(FORBIDDEN)}etcd-guard can't reach etcd cluster default/scratch \\(.+\\), so ${names[0]} stays\\.\n` +
             'It is down, but its data would be deleted with the pod \\(on an emptyDir\\)\\.\n' +
-            `Next: check etcd's pods\\. .+\n${overridePattern(names[0] ?? '')}\n\\[${names.map((name) => `${name} at \\S+:\\d+.*`).join(', ')}]$`,
+            `Next: check etcd's pods\\. .+\n${overridePattern(names[0] ?? '')}\n\\[${names.map((name) => `${name} at \\S+:\\d+.*`).join(', ')}]\nReason: Unverifiable$`,
         ),
       );
       const glass = 'etcd-guard.io/break-glass=all data is lost';
@@ -594,7 +598,7 @@ async function expectBothToSay(
 function unverifiablePattern({ guardPath }: GuardedEtcd, pod: string, why: string, then: string): RegExp {
   const name = guardPath.split('/').at(-1) ?? '';
   return new RegExp(
-    `^Can't tell whether etcd cluster default/${name} can spare ${pod}: ${why}\\.\nNext: ${then}\\.\n${overridePattern(pod)}$`,
+    `^Can't tell whether etcd cluster default/${name} can spare ${pod}: ${why}\\.\nNext: ${then}\\.\n${overridePattern(pod)}\nReason: Unverifiable$`,
   );
 }
 

@@ -681,5 +681,5 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
 });
 
 function advice(namespace: string): string {
-  return `\nNext: ask whoever set the lock.\nOverride (ends the lock for everybody):\n  kubectl delete exclusivelock red -n ${namespace}`;
+  return `\nNext: ask whoever set the lock.\nOverride (ends the lock for everybody):\n  kubectl delete exclusivelock red -n ${namespace}\nReason: Locked`;
 }

@@ -57,7 +57,7 @@ describe('a StatefulSet that would lose pods', { timeout: 180_000 }, () => {
     expect(stderr).toContain(
       `${REFUSED}Scaling StatefulSet db from 3 to 0 would stop etcd cluster default/db.\nAll of its data would be lost: it is in its container, on no volume.\nNext: if you mean to stop etcd and lose its data, `,
     );
-    expect(stderr.trim().split('\n')).toHaveLength(5);
+    expect(stderr.trim().split('\n').slice(5)).toEqual(['Reason: QuorumAtRisk']);
     expect(await readReplicas()).toBe(3);
     expect(await db.listPods()).toHaveLength(3);
     const fields = 'involvedObject.kind=StatefulSet,reason=QuorumAtRisk';

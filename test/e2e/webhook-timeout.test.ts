@@ -20,7 +20,7 @@ const refuseAtLast: ReviewHandler = async (review, { timeoutMs, arrivedAtMs }) =
   await pause(createDeadline(timeoutMs, arrivedAtMs, () => performance.now()).remainingMs());
   return {
     status: 200,
-    body: denied(decoded.asked, { operation: 'eviction', message: 'at the last moment' }),
+    body: denied(decoded.asked, { operation: 'eviction', message: 'at the last moment', reason: null }),
   };
 };
 

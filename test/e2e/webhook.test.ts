@@ -239,7 +239,7 @@ describe('behind a real API server', () => {
       const { term } = (await etcd.readStatus(leader.name)) ?? {};
       const before = (await readAuditEvents(leader.name)).length;
       const refusal = await remove(leader.name);
-      const sentence = `Error from server (Forbidden): ${REFUSED}${leaderRefusal(leader, term, [first, second])}`;
+      const sentence = `Error from server (Forbidden): ${REFUSED}${leaderRefusal(leader, term, [first, second])}\nReason: LeaderProtected`;
       expect(refusal).toMatchObject({ exitCode: 1, stdout: '', stderr: sentence });
       await expectToStay(leader);
 

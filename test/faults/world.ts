@@ -30,7 +30,7 @@ export function shareMetrics(descriptions: Parameters<Metrics['add']>[0]): Metri
   return Object.assign(metrics, { add: () => added });
 }
 
-/** Sends a request for that resource to a webhook. Returns `allowed`, the reason of the refusal, or `error`. */
+/** Sends a request for that resource to a webhook. Returns `allowed` or the reason of the refusal. */
 export async function review(
   handle: ReviewHandler,
   resource: string,
@@ -47,8 +47,8 @@ export async function review(
   };
   const timing = { timeoutMs, arrivedAtMs: performance.now() };
   const { body } = await handle({ apiVersion: 'admission.k8s.io/v1', request }, timing);
-  const { allowed, auditAnnotations, status } = JSON.parse(JSON.stringify(body)).response;
-  return allowed ? 'allowed' : (auditAnnotations?.reason ?? status.details?.causes[0].reason ?? 'error');
+  const { allowed, status } = JSON.parse(JSON.stringify(body)).response;
+  return allowed ? 'allowed' : status.details.causes.at(-1).reason;
 }
 
 /** A StatefulSet of three healthy members on PVCs, led by etcd-0, and an EtcdGuard that has seen them. */

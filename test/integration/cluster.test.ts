@@ -55,7 +55,7 @@ describe('the built program and a real etcd', () => {
   test('returns complete AdmissionReview responses', async () => {
     const { leader, first, second } = await readRoles(cluster);
     const { term } = (await cluster.readStatus(leader.name)) ?? {};
-    const refused = leaderRefusal(leader, term, [first, second]);
+    const refused = `${leaderRefusal(leader, term, [first, second])}\nReason: LeaderProtected`;
     const { body, status } = await guard.post(deleteReview(leader.name));
     expect(status).toBe(200);
     expect(body).toStrictEqual({

@@ -46,15 +46,15 @@ describe('control characters from users are neutralized in', () => {
         message: RAW_TEXT,
       }),
     ],
-    ['a refusal', denied(REVIEW_ID, { operation: 'delete', message: RAW_TEXT })],
-    ['the refusal of an eviction', denied(REVIEW_ID, { operation: 'eviction', message: RAW_TEXT })],
+    ['a refusal', denied(REVIEW_ID, { operation: 'delete', message: RAW_TEXT, reason: null })],
+    ['the refusal of an eviction', denied(REVIEW_ID, { operation: 'eviction', message: RAW_TEXT, reason: null })],
     ['an error', errored(REVIEW_ID, RAW_TEXT)],
     ['a BadRequest response', badRequest(REVIEW_ID, RAW_TEXT)],
     ['a warning, which becomes a header', allowed(REVIEW_ID, { warnings: [RAW_TEXT] })],
     ['the audit log', allowed(REVIEW_ID, { audit: { member: RAW_TEXT } })],
     ['the status of an EtcdGuard', guardStatus(RAW_TEXT)],
   ])('%s', (_, output) => {
-    const texts = listTexts(output);
+    const texts = listTexts(output).map((text) => text.replace(/\nReason: (InternalError|BadRequest)$/, ''));
     expect(texts.some((text) => text.includes(SANITIZED_TEXT))).toBe(true);
     expect(texts.filter((text) => CONTROL_CHARACTER.test(text))).toEqual([]);
   });

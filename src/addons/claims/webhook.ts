@@ -70,7 +70,7 @@ export function serveKubernetes(
       const isDenied = isListedInGuardStatus || isLabelledAsEtcd(request.labels) || ETCD_CLAIM_NAME.test(request.name);
       reportFailure(toObjectRequest(request), error, reporter, isDenied ? denial : undefined);
       return isDenied
-        ? denied(reviewId, { operation: 'delete', message: toSingleLine(denial) })
+        ? denied(reviewId, { operation: 'delete', message: toSingleLine(denial), reason: 'InternalError' })
         : allowed(reviewId, { warnings: [warning] });
     },
     onMalformed: (error) => reporter.logFailure({ err: new ExpectedError(error) }),

@@ -75,7 +75,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   ],
   LeaderProtected: [
     'denied; for callers in policy.handOff, leadership is transferred first',
-    "The pod's member is the leader, or is about to become the leader. If the leader is killed, writes stall until a new leader is elected.",
+    "The pod's member is the leader, or is about to become the leader. If the leader is killed, writes stall until a new leader is elected. The fallback policy gives this reason too, for a pod with the label etcd-guard.io/role: leader.",
     describeOverride('writes may stall, the quorum is not checked, and data that does not outlive the pod is lost'),
   ],
   QuorumLost: [
@@ -112,8 +112,8 @@ const OTHER_REASONS: Explanations = {
     describeOverride("the PVC's data is lost", 'pvc PVC'),
   ],
   DeletionProtected: [
-    'denied (PersistentVolumeClaim, StatefulSet)',
-    "The EtcdGuard has policy.deletionProtection: true, and the request would delete a PVC that holds the cluster's data. Deletion protection also applies while etcd is stopped or deleted, and while the EtcdGuard is suspended (spec.suspend: true). It applies to operators too. The garbage collector can delete such a PVC only after its member has been removed from etcd.",
+    'denied (PersistentVolumeClaim, StatefulSet, Namespace, EtcdGuard)',
+    "The EtcdGuard has policy.deletionProtection: true, and the request would delete a PVC that holds the cluster's data, the namespace of that PVC, or the EtcdGuard. Deletion protection also applies while etcd is stopped or deleted, and while the EtcdGuard is suspended (spec.suspend: true). It applies to operators too. The garbage collector can delete such a PVC only after its member has been removed from etcd.",
     describeOverride("the PVC's data is lost", 'pvc PVC'),
   ],
   InternalError: [

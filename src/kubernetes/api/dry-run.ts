@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { parseAuditWarning } from '../../webhook/admission/audit-mode.ts';
 import { parseDryRunNotice } from '../../webhook/admission/response.ts';
 import { REASONS, type Operation, type Reason } from '../../decision/situation.ts';
+import { removeReason } from '../../text/denial.ts';
 import { toSingleLine, stripControlCharacters } from '../../text/sanitize.ts';
 import { parseJson } from '../../text/json.ts';
 import { buildResponseError, isObjectNotFound, parseApiStatus, type ApiReply, type ApiAction } from './api-failure.ts';
@@ -102,8 +103,9 @@ function parseDryRunResponse(response: ApiReply, { name }: DryRunRequest, action
   const text = stripControlCharacters(message);
   const isReplaced = response.status === 409 && UID_CONFLICT.test(text);
   if (isReplaced || isObjectNotFound(response, name)) return { kind: 'gone' };
-  const causes = new Set(details?.causes.map(({ reason }) => reason));
-  const denial = parseDenial(response, text, causes);
+  const causes = new Set(details?.causes.flatMap(({ reason }) => reason ?? []));
+  // Without its last line, the message is the same as that of a direct check.
+  const denial = parseDenial(response, [...causes].reduce(removeReason, text), causes);
   if (denial === null) throw buildResponseError(action, response);
   return denial;
 }
@@ -127,7 +129,7 @@ function findAuditedDenial(allWarnings: readonly string[]): DryRunAnswer | null 
 }
 
 /** Parses a denial. Returns null if the error did not come from admission. */
-function parseDenial(response: ApiReply, text: string, causes: ReadonlySet<string | undefined>): DryRunAnswer | null {
+function parseDenial(response: ApiReply, text: string, causes: ReadonlySet<string>): DryRunAnswer | null {
   const message = text.replace(WEBHOOK_DENIAL, '');
   const byWebhook = message !== text;
   if (WEBHOOK_FAILURE.test(text) || (byWebhook && response.status >= 500)) {

@@ -1,5 +1,5 @@
 import type { Metrics, AuditedKind } from '../../telemetry/metrics.ts';
-import { getDenialCause } from '../../text/denial.ts';
+import { getDenialCause, removeReason } from '../../text/denial.ts';
 import { truncateLine } from '../../text/sanitize.ts';
 import type { RecordEvent } from './events.ts';
 import type { ObjectReference } from './guard-source.ts';
@@ -78,7 +78,7 @@ function convertDenial(review: ReviewResponse): ReviewResponse {
   return allowed(
     { apiVersion: review.apiVersion, uid },
     {
-      warnings: [formatAuditWarning(reason, status.message), ...warnings],
+      warnings: [formatAuditWarning(reason, removeReason(status.message, reason)), ...warnings],
       audit: { ...auditAnnotations, decision: 'allow', reason, 'would-deny': reason },
     },
   );

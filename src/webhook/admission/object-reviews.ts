@@ -63,7 +63,7 @@ export function reportVerdict(
   // Every verb is denied as a 'delete', so that the client gets a final 403 and not the 429 that asks for a retry.
   return decision === 'allow'
     ? allowed(reviewId, { warnings, audit })
-    : denied(reviewId, { operation: 'delete', message, warnings, audit });
+    : denied(reviewId, { operation: 'delete', message, reason, warnings, audit });
 }
 
 function recordVerdictEvent(request: ObjectRequest, verdict: ObjectVerdict, { recordEvent }: ObjectReporter): void {

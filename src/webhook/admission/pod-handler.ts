@@ -96,7 +96,7 @@ function failReview(
   });
   // Code 500 would end the whole drain, also for a pod that is no etcd.
   if (request.operation === 'eviction' && !request.dryRun && isTransientFailure(error))
-    return denied(reviewId, { operation: 'eviction', message });
+    return denied(reviewId, { operation: 'eviction', message, reason: failure.reason });
   return withRetry(errored(reviewId, message), request.retryAfterSeconds);
 }
 
@@ -115,7 +115,7 @@ function buildVerdictResponse(reviewId: ReviewId, request: GuardedRequest, resul
     ...(member && { member }),
   };
   const extras = { warnings, ...(audit && { audit }) };
-  if (kind === 'deny') return denied(reviewId, { operation: request.operation, message, ...extras });
+  if (kind === 'deny') return denied(reviewId, { operation: request.operation, message, reason, ...extras });
   if (guard === null || !request.dryRun) return allowed(reviewId, extras);
   return allowed(reviewId, {
     ...extras,

@@ -1,4 +1,5 @@
 import { REASONS, type Reason } from '../../decision/situation.ts';
+import { appendReason } from '../../text/denial.ts';
 import { toSingleLine, truncateLine } from '../../text/sanitize.ts';
 
 /** The fields of a review that its response echoes. The API server may use either version. */
@@ -26,6 +27,8 @@ export interface Denial extends ResponseExtras {
   readonly operation: 'delete' | 'eviction';
   /** Formatted by `formatDenial`. Its line breaks are preserved. */
   readonly message: string;
+  /** A reason that `etcd-guard explain` knows, or null if this kind of denial has none. */
+  readonly reason: string | null;
 }
 
 /** An AdmissionReview response in its JSON form, ready to be sent with HTTP 200. */
@@ -66,16 +69,10 @@ export function patched(reviewId: ReviewId, operations: readonly unknown[], extr
  * do for a PodDisruptionBudget.
  */
 export function denied(reviewId: ReviewId, denial: Denial): ReviewResponse {
-  const { operation, audit } = denial;
   // Sanitize each line separately, which keeps the line breaks and the indentation.
   const message = denial.message.replaceAll(/[^\n ][^\n]*/g, toSingleLine);
-  // Clients can't see audit annotations, so the reason is repeated as a cause for programs to read.
-  const reasonCauses = audit?.reason === undefined ? [] : [{ reason: audit.reason }];
-  if (operation === 'delete')
-    return buildResponse(reviewId, buildFailureStatus(message, 'Forbidden', 403, reasonCauses), denial);
-  // No details.retryAfterSeconds: client-go would silently retry ten times.
-  const causes = [{ reason: 'DisruptionBudget', message }, ...reasonCauses];
-  return buildResponse(reviewId, buildFailureStatus(message, 'TooManyRequests', 429, causes), denial);
+  const status = buildFailureStatus(message, denial.reason, denial.operation === 'delete' ? 403 : 429);
+  return buildResponse(reviewId, status, denial);
 }
 
 /** Makes client-go repeat a denied request after this time, up to ten times. It does so for 429, but never for 403. */
@@ -83,7 +80,7 @@ export function withRetry(review: ReviewResponse, retryAfterSeconds?: number): R
   const { status } = review.response;
   if (status === undefined || retryAfterSeconds === undefined) return review;
   const details = { causes: [], ...status.details, retryAfterSeconds };
-  const retried = { ...status, reason: 'TooManyRequests', code: 429, details };
+  const retried = { ...status, reason: STATUS_REASONS[429], code: 429 as const, details };
   return { ...review, response: { ...review.response, status: retried } };
 }
 
@@ -102,15 +99,21 @@ export function buildMalformedReply(error: string): Reply {
   return { status: 400, body: { error } };
 }
 
-/** Builds a metav1.Status in its JSON form. */
-function buildFailureStatus(
-  message: string,
-  reason: string,
-  code: number,
-  causes: readonly { readonly reason: string; readonly message?: string }[] = [],
-) {
+const STATUS_REASONS = { 400: 'BadRequest', 403: 'Forbidden', 429: 'TooManyRequests', 500: 'InternalError' } as const;
+
+/**
+ * Builds a metav1.Status in its JSON form. Clients can't see audit annotations, so it names etcd-guard's reason in the
+ * message for people, and as a cause for programs.
+ */
+function buildFailureStatus(denial: string, reason: string | null, code: keyof typeof STATUS_REASONS) {
+  const message = reason === null ? denial : appendReason(denial, reason);
+  const causes: readonly { readonly reason: string; readonly message?: string }[] = [
+    ...(code === 429 ? [{ reason: 'DisruptionBudget', message }] : []),
+    ...(reason === null ? [] : [{ reason }]),
+  ];
+  // No details.retryAfterSeconds: client-go would silently retry ten times.
   const details = causes.length > 0 && { details: { causes } };
-  return { status: 'Failure', message, reason, code, ...details };
+  return { status: 'Failure', message, reason: STATUS_REASONS[code], code, ...details };
 }
 
 /** If a warning that is too long ends with a link, the link becomes the next warning: half a link leads nowhere. */

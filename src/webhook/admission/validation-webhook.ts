@@ -45,7 +45,7 @@ export function createValidationWebhook(advisers: readonly Adviser[], validate: 
         next: [['correct that, and apply it again']],
       });
       // Nothing is being deleted here. `operation` only selects the status code, and 'delete' gives 403 Forbidden.
-      return denied(reviewId, { operation: 'delete', message, warnings });
+      return denied(reviewId, { operation: 'delete', message, reason: null, warnings });
     },
     onError: ({ reviewId }) => allowed(reviewId),
     onMalformed: () => undefined,

@@ -734,7 +734,7 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
 test('a review that runs out of time says so, whether it refuses or allows', async () => {
   api.hold = () => Promise.withResolvers<void>().promise;
   expect((await answerTo('data-etcd-2', reader, 50)).message).toBe(
-    'PersistentVolumeClaim data-etcd-2 may hold data of etcd. etcd-guard ran out of time: its pods were not read in time. Next: retry.',
+    'PersistentVolumeClaim data-etcd-2 may hold data of etcd. etcd-guard ran out of time: its pods were not read in time. Next: retry.\nReason: InternalError',
   );
   expect((await answerTo(api.put(claimObject('data-db-2')), reader, 50)).warnings).toEqual([
     'etcd-guard has not checked whether data-db-2 holds data of etcd: its pods were not read in time',

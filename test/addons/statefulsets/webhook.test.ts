@@ -363,6 +363,7 @@ describe('deleting a StatefulSet without replicas that owns its PVCs', () => {
       'Next: to keep the PVCs, add --cascade=orphan.',
       'If you mean to delete the data, suspend its EtcdGuard, then retry:',
       `  kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"suspend":true}}'`,
+      'Reason: Unverifiable',
     ]);
     const orphaning = deleteRequest({ propagationPolicy: 'Orphan' }, stoppedSet('Delete'));
     expect(await answerTo(orphaning)).toEqual(['allowed']);
@@ -470,6 +471,7 @@ describe('updateStrategy: Recreate', () => {
       'If you mean to stop etcd, suspend its EtcdGuard, then retry:',
       `  kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"suspend":true}}'`,
       '[0 of 3 voters would stay healthy; it needs 2]',
+      'Reason: QuorumAtRisk',
     ]);
     expect(await listCounted()).toEqual([expect.stringContaining('operation="recreate"')]);
   });

@@ -80,7 +80,7 @@ describe('a dry run through the API server', () => {
   test('returns a refusal by etcd-guard with its reason and its whole message', async () => {
     const message = `etcd-0 leads ${'and leads '.repeat(100)}`.trim();
     for (const operation of ['delete', 'eviction'] as const) {
-      const refusal = denied(REVIEW_ID, { operation, message, audit: { reason: 'LeaderProtected' } });
+      const refusal = denied(REVIEW_ID, { operation, message, reason: 'LeaderProtected' });
       expect(await getAnswer(buildRefusal(refusal))).toStrictEqual({
         kind: 'refused',
         reason: 'LeaderProtected',
@@ -173,11 +173,16 @@ describe('a dry run through the API server', () => {
 
 test('keeps the line breaks of a refusal by etcd-guard, but not those of other webhooks', async () => {
   const refusal = { operation: 'delete', message: 'No.\nNext:\n  wait' } as const;
-  const ours = denied(REVIEW_ID, { ...refusal, audit: { reason: 'QuorumLost' } });
+  const ours = denied(REVIEW_ID, { ...refusal, reason: 'QuorumLost' });
   expect(await getAnswer(buildRefusal(ours))).toMatchObject({ message: refusal.message });
-  expect(await getAnswer(buildRefusal(denied(REVIEW_ID, refusal)))).toMatchObject({
+  expect(await getAnswer(buildRefusal(denied(REVIEW_ID, { ...refusal, reason: null })))).toMatchObject({
     message: 'No. Next: wait',
   });
+});
+
+test("leaves the reason of a lock's denial off the line of its last command", async () => {
+  const lock = denied(REVIEW_ID, { operation: 'delete', message: 'No.\nOverride:\n  unlock', reason: 'Locked' });
+  expect(await getAnswer(buildRefusal(lock))).toMatchObject({ reason: null, message: 'No. Override: unlock' });
 });
 
 function audited(reason: string): string {

@@ -21,7 +21,7 @@ const rejecting: GuardSource = { read: () => Promise.reject(away) };
 
 const ALLOWED = { allowed: true };
 const REFUSED = { allowed: false, status: { code: 403 } };
-const FAILED = { allowed: false, status: { code: 500, message: away.message } };
+const FAILED = { allowed: false, status: { code: 500, message: `${away.message}\nReason: InternalError` } };
 
 function fail(): never {
   throw new Error('nobody takes it');
@@ -113,7 +113,7 @@ describe('an eviction whose review fails', () => {
   ])('%s', async (_what, error, dryRun, code) => {
     const { handle } = createHandler({ read: () => Promise.reject(error) });
     const { body } = await handle(evictionReview('shop-0', { dryRun }), createTiming());
-    const status = { code, message: away.message };
+    const status = { code, message: `${away.message}\nReason: InternalError` };
     expect(body).toMatchObject({ response: { allowed: false, status } });
   });
 });

@@ -50,7 +50,7 @@ describe('the response', () => {
   });
 
   test('to a denied DELETE is 403 Forbidden', () => {
-    expect(denied(REVIEW_ID, { operation: 'delete', message: 'it leads' }).response).toEqual({
+    expect(denied(REVIEW_ID, { operation: 'delete', message: 'it leads', reason: null }).response).toEqual({
       uid: 'u1',
       allowed: false,
       status: { status: 'Failure', message: 'it leads', reason: 'Forbidden', code: 403 },
@@ -59,16 +59,17 @@ describe('the response', () => {
 
   test('to a denied eviction is 429 with the cause DisruptionBudget', () => {
     const audit = { reason: 'LeaderProtected' };
-    expect(denied(REVIEW_ID, { operation: 'eviction', message: 'it leads', audit }).response).toEqual({
+    const message = 'it leads\nReason: LeaderProtected';
+    expect(denied(REVIEW_ID, { operation: 'eviction', message: 'it leads', ...audit, audit }).response).toEqual({
       uid: 'u1',
       allowed: false,
       status: {
         status: 'Failure',
-        message: 'it leads',
+        message,
         reason: 'TooManyRequests',
         code: 429,
         details: {
-          causes: [{ reason: 'DisruptionBudget', message: 'it leads' }, { reason: 'LeaderProtected' }],
+          causes: [{ reason: 'DisruptionBudget', message }, { reason: 'LeaderProtected' }],
         },
       },
       auditAnnotations: { reason: 'LeaderProtected' },
@@ -81,15 +82,22 @@ describe('the response', () => {
       allowed: false,
       status: {
         status: 'Failure',
-        message: 'the guard failed',
+        message: 'the guard failed\nReason: InternalError',
         reason: 'InternalError',
         code: 500,
+        details: { causes: [{ reason: 'InternalError' }] },
       },
     });
     expect(badRequest(REVIEW_ID, 'no pod').response).toEqual({
       uid: 'u1',
       allowed: false,
-      status: { status: 'Failure', message: 'no pod', reason: 'BadRequest', code: 400 },
+      status: {
+        status: 'Failure',
+        message: 'no pod\nReason: BadRequest',
+        reason: 'BadRequest',
+        code: 400,
+        details: { causes: [{ reason: 'BadRequest' }] },
+      },
     });
     expect(buildMalformedReply('no')).toEqual({ status: 400, body: { error: 'no' } });
   });

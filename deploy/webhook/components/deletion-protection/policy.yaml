@@ -77,7 +77,8 @@ spec:
       expression: >-
         variables.isGarbageCollector &&
         !variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false)
-    # The remaining variables are used in the messages.
+    # The remaining variables are used in the messages. The API server accepts no line break in a message, so each
+    # message names its reason before its commands.
     - name: cluster
       expression: "'etcd cluster ' + request.namespace + '/' + variables.guard.metadata.name"
     - name: isGuardManaged
@@ -98,7 +99,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'This namespace has the data of ' + variables.cluster + ', which has deletion protection.
-        To delete the data, first ' + variables.lift
+        Reason: DeletionProtected. To delete the data, first ' + variables.lift
     # An EtcdGuard can be deleted in a Terminating namespace, which would otherwise hang. The garbage collector can
     # delete an EtcdGuard that PVCs own, because it does so only after the last of those PVCs is gone. The owner is
     # checked because a PVC becomes an owner only some time after it is recorded.
@@ -111,7 +112,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'This EtcdGuard keeps the PVCs of ' + variables.cluster + ', which has deletion protection.
-        To leave them unprotected, first ' + variables.lift
+        Reason: DeletionProtected. To leave them unprotected, first ' + variables.lift
     # While etcd has a leader, the webhook decides about PVCs, so that a member can still be replaced.
     - expression: >-
         !variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() ||
@@ -126,6 +127,7 @@ spec:
         undo any scale-down, and follow docs/repair.md#the-quorum-is-lost instead. ' :
         variables.isKeptFromCollector ? 'its member is not known to be removed from etcd. ' :
         'its namespace lacks the label by which etcd-guard is asked. ') +
+        'Reason: DeletionProtected. ' +
         (request.userInfo.username.contains('argocd') ?
         'To start etcd on it again, sync once without pruning: Argo CD applies nothing while a prune is refused. ' : '') +
         (variables.isGarbageCollector && has(variables.target.metadata.ownerReferences) ?

@@ -79,14 +79,16 @@ spec:
         (!('etcd-guard.io/break-glass-until' in variables.annotations) ||
         variables.until.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?([Zz]|[+-][0-9]{2}:[0-9]{2})$'))
       reason: Forbidden
+      # The API server accepts no line break in a message, so the reason comes before the command.
       messageExpression: >-
-        oldObject.metadata.name + ' is labelled etcd-guard.io/role: leader. Next: move leadership first and
-        wait until the label has followed, or delete a follower. Override (writes may stall), then delete it again:
+        oldObject.metadata.name + ' is labelled etcd-guard.io/role: leader. Reason: LeaderProtected.
+        Next: move leadership first and wait until the label has followed, or delete a follower.
+        Override (writes may stall), then delete it again:
         kubectl annotate pod ' + oldObject.metadata.name + ' -n ' + oldObject.metadata.namespace +
         ' etcd-guard.io/break-glass="REASON"'
       message: >-
-        The pod is labelled etcd-guard.io/role: leader. Next: move leadership first and wait until the label
-        has followed, or delete a follower.
+        The pod is labelled etcd-guard.io/role: leader. Reason: LeaderProtected. Next: move leadership first and
+        wait until the label has followed, or delete a follower.
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -70,7 +70,7 @@ export function serveLocks({ api, metrics, log, recordEvent, mode }: LocksContex
       // while the lock applies.
       return message === null
         ? allowed(reviewId, { warnings: [...warnings, ...request.specWarnings], audit })
-        : denied(reviewId, { operation: 'delete', message, warnings, audit });
+        : denied(reviewId, { operation: 'delete', message, reason, warnings, audit });
     },
     onError({ reviewId, request: { change } }, error, message) {
       const denial = message ?? INTERNAL_ERROR_MESSAGE;

@@ -57,7 +57,7 @@ describe('a change under a lock', () => {
           status: {
             status: 'Failure',
             message:
-              'denied by ExclusiveLock default/lockred (aura=red): only ServiceAccount default/jonny-op may UPDATE pods here; restoring from snapshot\nNext: ask whoever set the lock.\nOverride (ends the lock for everybody):\n  kubectl delete exclusivelock lockred -n default',
+              'denied by ExclusiveLock default/lockred (aura=red): only ServiceAccount default/jonny-op may UPDATE pods here; restoring from snapshot\nNext: ask whoever set the lock.\nOverride (ends the lock for everybody):\n  kubectl delete exclusivelock lockred -n default\nReason: Locked',
             reason: 'Forbidden',
             code: 403,
             details: { causes: [{ reason: 'Locked' }] },
