@@ -27,6 +27,10 @@ describe.each([...COMMANDS])('help of %s', (name, { options }) => {
     }
   });
 
+  test('has its examples before any list of options', () => {
+    expect(text.match(/^(?:Examples|Options|Connection options)\b/m)?.[0]).toBe('Examples');
+  });
+
   test('begins with its own usage line, and is listed in the overview', () => {
     expect(text).toMatch(new RegExp(`^Usage: etcd-guard ${name}\\b`));
     expect(formatHelp(null)).toMatch(new RegExp(`^  etcd-guard ${name}\\b`, 'm'));

@@ -25,13 +25,13 @@ not transfer leadership. If etcd is reachable from here, it also prints the quor
 With node/NAME, it checks whether each node can be drained now, which member would become the
 leader, and in which order to drain the nodes.
 
-OPTIONS
-
 Examples:
   etcd-guard check etcd-0
   etcd-guard check etcd-0 --eviction -n shop
   etcd-guard check etcd-0 && kubectl delete pod etcd-0
   etcd-guard check node/worker-1 node/worker-2
+
+OPTIONS
 
 Exit codes: 0 allowed, 1 denied, 2 wrong usage, 3 the state of etcd can't be determined, or the pod
 is not protected (the API server does not call etcd-guard for it), 4 no such pod or node.

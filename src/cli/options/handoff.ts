@@ -21,11 +21,11 @@ It fails if the leader is unknown, no other member can lead, or another transfer
 If etcd is not reachable from here, it prints a command to run instead. In Kubernetes, it requires
 the permission to update etcdguards/status, where it reserves both pods.
 
-OPTIONS
-
 Examples:
   etcd-guard handoff etcd-2 && kubectl delete pod etcd-2
   etcd-guard handoff --guard etcd --to etcd-0 --yes
+
+OPTIONS
 
 Exit codes: 0 transferred, or nothing to do, 1 not possible or failed, 2 wrong usage, 3 the leader
 is unknown, 4 no such EtcdGuard or pod, 130 on Ctrl-C.

@@ -17,8 +17,6 @@ clusters it found, and why it skipped any.
 NAME is the name of an etcd cluster, of its pods' owner, or of a pod. Without NAME, all clusters are
 printed. The control plane's etcd is named control-plane, and is found with -A or -n kube-system.
 
-OPTIONS
-
 Examples:
   # Look for etcd clusters in all namespaces
   etcd-guard init -A
@@ -26,6 +24,8 @@ Examples:
   # Preview the changes for one namespace, and then apply them
   etcd-guard init -n shop | kubectl diff -f -
   etcd-guard init -n shop | kubectl apply -f -
+
+OPTIONS
 
 Exit codes: 0 success, 2 wrong usage, 3 the API server can't be reached,
 4 no etcd cluster that can be protected.

@@ -20,8 +20,6 @@ recover from lost nodes. The listing and --save don't stop etcd.
 Run it on your own machine. It calls kubectl, or the command in the variable KUBECTL.
 Steps, permissions and limits: docs/repair.md
 
-OPTIONS
-
 FLAG... are flags of etcd that the pods don't show. Their variables are filled in, as in
   -- '--initial-advertise-peer-urls=http://$HOSTNAME.etcd:2380'
 
@@ -29,6 +27,8 @@ Examples:
   etcd-guard restore etcd -n shop
   etcd-guard restore etcd -n shop --from etcd-0
   etcd-guard restore etcd -n shop --from etcd-0 --save etcd.db
+
+OPTIONS
 
 Exit codes: 0 done, 1 etcd's data was not changed, 2 wrong usage, 3 unfinished or unverified.
 `,

@@ -23,14 +23,14 @@ Runs the admission webhook. It serves AdmissionReviews over HTTPS at /validate. 
 serves /metrics, /healthz, /readyz and a status page over plain HTTP. It prints
 {"msg":"listening",...} when both ports are open.
 
-OPTIONS
-
 Examples:
   # Read EtcdGuards from a file, listen on free local ports, and generate a certificate
   etcd-guard serve --guards guards.yaml --listen 127.0.0.1:0 --metrics-listen 127.0.0.1:0
 
   # Read the EtcdGuards from the cluster in the kubeconfig
   etcd-guard serve --kubeconfig ~/.kube/config --tls-cert tls.crt --tls-key tls.key
+
+OPTIONS
 
 Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid EtcdGuards.
 `,

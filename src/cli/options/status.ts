@@ -18,14 +18,14 @@ export const STATUS = {
 Queries etcd, and prints the leader, the health of each member, and whether its pod can be deleted
 now. NAME is an EtcdGuard. Without NAME, it shows the namespace's EtcdGuards and ExclusiveLocks.
 
-OPTIONS
-
 Examples:
   # All clusters, redrawn every second
   etcd-guard status -A --watch
 
   # Print the leader's pod
   etcd-guard status etcd -n shop -o json | jq -r '.items[].status.leader'
+
+OPTIONS
 
 Exit codes: 0 success, 2 wrong usage, 3 the state of a cluster can't be determined, 4 no such
 EtcdGuard. --watch exits with 130 on Ctrl-C, and with 143 on SIGTERM.

@@ -10,8 +10,6 @@ export const WAIT = {
 Waits until POD can be deleted, or is healthy, and reports on stderr why it is waiting. It keeps
 waiting if the pod does not exist yet, or if the API server is unreachable.
 
-OPTIONS
-
 Examples:
   # Restart one pod after another. The leader can be deleted only after a leadership transfer.
   for pod in etcd-0 etcd-1 etcd-2; do
@@ -19,6 +17,8 @@ Examples:
       etcd-guard wait $pod --for=deletable --timeout=5m && kubectl delete pod $pod &&
       etcd-guard wait $pod --for=healthy --timeout=5m || break
   done
+
+OPTIONS
 
 Exit codes: 0 the condition holds, 1 timeout, 2 wrong usage, 130 on Ctrl-C.
 `,
