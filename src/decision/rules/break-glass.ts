@@ -29,7 +29,7 @@ export function isBreakGlassActive(breakGlass: BreakGlass | null, nowMs: number)
 
 export const messages: RuleMessages = {
   message: (context) =>
-    `Break-glass on ${getTargetName(context)}: "${context.situation.target.breakGlass?.reason?.trim() ?? ''}". Etcd was not asked.`,
+    `Break-glass on ${getTargetName(context)}: "${context.situation.target.breakGlass?.reason?.trim() ?? ''}". etcd was not asked.`,
   warnings: (context) => [
     `etcd-guard allows deleting ${getTargetName(context)} without a check: ${BREAK_GLASS_ANNOTATION} is set.`,
   ],

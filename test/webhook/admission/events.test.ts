@@ -132,7 +132,7 @@ describe('a review records an Event', () => {
         type: 'Warning',
         reason: 'BreakGlass',
         action: 'Allowed',
-        message: 'Delete of etcd-0 by alice allowed: Break-glass on etcd-0: "disk on fire". Etcd was not asked.',
+        message: 'Delete of etcd-0 by alice allowed: Break-glass on etcd-0: "disk on fire". etcd was not asked.',
       },
     ]);
   });
