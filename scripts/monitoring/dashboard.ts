@@ -65,7 +65,7 @@ const ROWS: readonly Row[] = [
         goodFrom: 1,
       },
       {
-        title: 'Alarms',
+        title: 'etcd alarms',
         description: '1: etcd has this alarm, and rejects writes until it is disarmed.',
         kind: 'timeseries',
         unit: 'none',
@@ -104,7 +104,7 @@ const ROWS: readonly Row[] = [
         ],
       },
       {
-        title: 'Reservations',
+        title: 'Reservations for allowed deletions',
         description: 'Pods whose deletion was allowed, and that etcd-guard has not yet seen terminating.',
         kind: 'timeseries',
         unit: 'none',
@@ -112,8 +112,8 @@ const ROWS: readonly Row[] = [
         queries: [{ expr: queryLatest('etcdguard_reservations'), legend: GUARD_NAME }],
       },
       {
-        title: 'Pods: protected, and like etcd without an EtcdGuard',
-        description: 'Unguarded pods look like etcd, but no EtcdGuard selects them.',
+        title: 'Protected and unprotected etcd pods',
+        description: 'Unprotected pods look like etcd, but no EtcdGuard selects them.',
         kind: 'timeseries',
         unit: 'none',
         width: 8,
@@ -121,7 +121,7 @@ const ROWS: readonly Row[] = [
           { expr: queryLatest('etcdguard_guarded_pods'), legend: GUARD_NAME },
           {
             expr: 'max by (namespace) (last_over_time(etcdguard_unguarded_pods{namespace=~"$namespace"}[3m]))',
-            legend: 'unguarded in {{namespace}}',
+            legend: 'unprotected in {{namespace}}',
           },
         ],
       },
@@ -144,7 +144,7 @@ const ROWS: readonly Row[] = [
         ],
       },
       {
-        title: 'Reviews by answer',
+        title: 'Admission requests by decision',
         description: 'Deletions and evictions of protected pods, dry runs left out.',
         kind: 'timeseries',
         unit: 'none',
@@ -161,7 +161,7 @@ const ROWS: readonly Row[] = [
         ],
       },
       {
-        title: 'Audit mode: requests that enforcing would deny',
+        title: 'Would-be denials in audit mode',
         description:
           'Counted since each replica started; dry runs are left out. In audit mode these requests were allowed, and nothing is protected.',
         kind: 'table',
@@ -176,7 +176,7 @@ const ROWS: readonly Row[] = [
         ],
       },
       {
-        title: 'Hand-offs of leadership',
+        title: 'Leadership transfers',
         description: 'The outcome refused means that the cluster could not spare the leader even as a follower.',
         kind: 'timeseries',
         unit: 'none',
@@ -189,7 +189,7 @@ const ROWS: readonly Row[] = [
         ],
       },
       {
-        title: 'Break-glass',
+        title: 'Break-glass overrides',
         description: 'Deletions that were allowed without a check.',
         kind: 'timeseries',
         unit: 'none',
@@ -206,7 +206,7 @@ const ROWS: readonly Row[] = [
         ],
       },
       {
-        title: 'Errors, and what was no review',
+        title: 'Errors and invalid requests',
         description: 'InternalError means that a request was denied because of an error in etcd-guard.',
         kind: 'timeseries',
         unit: 'none',
@@ -221,10 +221,10 @@ const ROWS: readonly Row[] = [
     ],
   },
   {
-    title: 'Time',
+    title: 'Latency and load',
     panels: [
       {
-        title: 'Reviews: time to the answer',
+        title: 'Admission request duration',
         description: "The API server waits until the webhook's timeout, 10 s by default.",
         kind: 'timeseries',
         unit: 's',
@@ -232,15 +232,15 @@ const ROWS: readonly Row[] = [
         queries: queryQuantiles('etcdguard_admission_duration_seconds', 'operation', '{{operation}}'),
       },
       {
-        title: 'Reviews in flight',
-        description: 'Reviews in progress at the moment of the scrape.',
+        title: 'Admission requests in progress',
+        description: 'Requests in progress at the moment of the scrape.',
         kind: 'timeseries',
         unit: 'none',
         width: 12,
         queries: [{ expr: 'etcdguard_admission_requests_in_flight', legend: '{{instance}}' }],
       },
       {
-        title: 'etcd: requests a second by method and outcome',
+        title: 'Requests to etcd per second',
         description: 'All clusters together.',
         kind: 'timeseries',
         unit: 'reqps',
@@ -253,7 +253,7 @@ const ROWS: readonly Row[] = [
         ],
       },
       {
-        title: 'etcd: time of a request',
+        title: 'etcd request duration',
         description: 'Requests with any outcome, including those without a response.',
         kind: 'timeseries',
         unit: 's',
@@ -263,10 +263,10 @@ const ROWS: readonly Row[] = [
     ],
   },
   {
-    title: 'etcd-guard itself',
+    title: 'etcd-guard replicas',
     panels: [
       {
-        title: 'Replicas ready',
+        title: 'Ready replicas',
         description: 'Replicas that are ready to serve admission requests.',
         kind: 'stat',
         unit: 'none',
@@ -275,16 +275,16 @@ const ROWS: readonly Row[] = [
         goodFrom: 1,
       },
       {
-        title: 'Replicas that keep the status',
+        title: 'Replicas monitoring etcd',
         description: 'Should be 1. With 0, no replica monitors the etcd clusters.',
         kind: 'stat',
         unit: 'none',
         width: 4,
-        queries: [{ expr: 'sum(etcdguard_keeps_status)', legend: 'keeps status' }],
+        queries: [{ expr: 'sum(etcdguard_keeps_status)', legend: 'monitoring' }],
         goodFrom: 1,
       },
       {
-        title: 'Certificate expires in',
+        title: 'Time until the certificate expires',
         description: 'The certificate that each replica serves.',
         kind: 'stat',
         unit: 's',
@@ -306,7 +306,7 @@ const ROWS: readonly Row[] = [
         queries: [{ expr: 'count by (version, node) (etcdguard_build_info)', legend: '{{version}}' }],
       },
       {
-        title: 'Memory',
+        title: 'Memory usage',
         description: 'The resident memory of each replica.',
         kind: 'timeseries',
         unit: 'bytes',
@@ -314,7 +314,7 @@ const ROWS: readonly Row[] = [
         queries: [{ expr: 'process_resident_memory_bytes{job=~"etcd-guard|quorum-guard"}', legend: '{{instance}}' }],
       },
       {
-        title: 'Event loop: 99 % of timers are late by at most',
+        title: 'Event loop delay (99th percentile)',
         description: 'The event loop delay, which adds to the duration of every review.',
         kind: 'timeseries',
         unit: 's',
@@ -322,7 +322,7 @@ const ROWS: readonly Row[] = [
         queries: [{ expr: 'nodejs_eventloop_lag_p99_seconds{job=~"etcd-guard|quorum-guard"}', legend: '{{instance}}' }],
       },
       {
-        title: 'Files that could not be reloaded',
+        title: 'File reload failures',
         description: 'The old version stays in use.',
         kind: 'timeseries',
         unit: 'none',
