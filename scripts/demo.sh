@@ -10,7 +10,8 @@
 #
 # The first run installs npm packages, builds, and fetches etcd if there is none. If that requires sudo or a package
 # manager, the script asks on a terminal, and otherwise prints the command. Root is not asked in a container or without
-# a terminal. The demo's own processes and files are removed when it ends, also after a failure.
+# a terminal. Kubernetes and Prometheus are fetched without sudo. Without Prometheus, the demo reads /metrics itself.
+# The demo's own processes and files are removed when it ends, also after a failure.
 # Exit code: 0 if all steps passed, 1 if one failed.
 set -euo pipefail
 

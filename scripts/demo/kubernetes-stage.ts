@@ -16,7 +16,7 @@ import { Guard } from './guard.ts';
 import { buildClaimsWebhook, install } from './installation.ts';
 import { printChapter, check, printRemark } from './narration.ts';
 import type { Command, CommandOutcome, Shell } from './shell.ts';
-import type { Attempt, Health, Pods, Presence, Stage, Suggestion } from './stage.ts';
+import type { Attempt, Pods, Presence, Stage, Suggestion } from './stage.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
@@ -42,6 +42,8 @@ export class KubernetesStage implements Stage {
   readonly #kubelets: readonly Kubelet[];
   /** Which of the two pods were in the ledger. */
   #reserved: readonly string[] = [];
+  /** The replicas that answered for the two pods. */
+  #answeredBy: ReadonlySet<string> = new Set();
 
   private constructor(parts: Parts, guard: Guard, kubelets: readonly Kubelet[]) {
     this.#parts = parts;
@@ -88,9 +90,9 @@ export class KubernetesStage implements Stage {
     await until('the webhook is called', async () => !(await this.dryRun(name)).allowed);
   }
 
-  async showCluster(leader: string, health: Health): Promise<void> {
-    const shown = `${health.healthy}/${health.voters}`;
-    await this.#waitForStatus(leader, shown);
+  async showCluster(leader: string): Promise<void> {
+    const shown = this.#fullHealth;
+    await this.#waitForHealthyStatus(leader);
     const { text } = await this.#runOrFail('kubectl', 'get', 'etcdguards');
     const row = new RegExp(String.raw`^etcd +${leader} +${shown} `, 'm');
     check(row.test(text), `${leader} leads, and ${shown} members are healthy`);
@@ -112,17 +114,19 @@ export class KubernetesStage implements Stage {
     );
     const inLedger = pods.filter(({ metadata: { uid = '' } }) => reserved.has(uid));
     this.#reserved = inLedger.map(({ metadata }) => metadata.name);
-    return Promise.all([this.#toAttempt(one, outcomes[0], sinceMs), this.#toAttempt(other, outcomes[1], sinceMs)]);
+    this.#answeredBy = new Set([await this.#switchReplica(one, sinceMs), await this.#switchReplica(other, sinceMs)]);
+    return [toAttempt(outcomes[0]), toAttempt(outcomes[1])];
   }
 
   async showReservation(pod: string): Promise<void> {
     const pods = this.#reserved.join(', ');
     check(pods === pod, `${pod} was reserved, and no other; but reserved were: ${pods || 'none'}`);
-    printRemark(`${pod} was first recorded in the EtcdGuard's status.disruptedPods, which every replica reads`);
+    if (this.#answeredBy.size > 1) printRemark('Each request went to a different replica of etcd-guard.');
+    printRemark(`The replicas agree, because ${pod} was reserved in the EtcdGuard's status before it was deleted.`);
   }
 
   async showEvents(reasons: readonly string[]): Promise<void> {
-    printChapter('The Events');
+    printChapter('The pods have Events about these decisions');
     // A replica writes them after it has answered.
     await until(`Events of ${reasons.join(', ')}`, async () => {
       const events = await this.#parts.api.admin.list('/api/v1/namespaces/default/events');
@@ -137,12 +141,12 @@ export class KubernetesStage implements Stage {
     const { etcd } = this.#parts;
     await showDeletionProtection(this.#parts);
     const pods = etcd.members.map(({ name }) => name);
-    await this.#runOrFail('kubectl', 'create', ...pods.flatMap((pod) => ['-f', `${pod}.yaml`]));
-    await this.#runOrFail(...buildPatchCommand({ suspend: false }));
+    await this.#runQuietly('kubectl', 'create', ...pods.flatMap((pod) => ['-f', `${pod}.yaml`]));
+    await this.#runQuietly(...buildPatchCommand({ suspend: false }));
     for (const pod of pods) await this.#waitUntilReady(pod);
     await etcd.waitHealthy();
-    await this.#waitForStatus((await etcd.waitForLeader()).name, `${pods.length}/${pods.length}`);
-    printRemark('etcd runs again, on the PVCs that it had');
+    await this.#waitForHealthyStatus((await etcd.waitForLeader()).name);
+    printRemark('The demo has started etcd again on the same PVCs, and has set suspend back to false.');
   }
 
   async drain(pod: string): Promise<Attempt> {
@@ -155,10 +159,10 @@ export class KubernetesStage implements Stage {
   async dryRun(pod: string): Promise<Attempt> {
     try {
       await this.#parts.api.admin.delete(`${PODS}/${pod}`, { dryRun: ['All'] });
-      return { allowed: true, text: '', outcome: 'allowed' };
+      return { allowed: true, text: '' };
     } catch (error) {
       if (!(error instanceof KubeError)) throw error;
-      return { allowed: false, text: error.message, outcome: `code ${error.code}` };
+      return { allowed: false, text: error.message };
     }
   }
 
@@ -176,10 +180,10 @@ export class KubernetesStage implements Stage {
     const { api, etcd } = this.#parts;
     const { name: leader } = await etcd.waitForLeader();
     const { spec } = await api.admin.get(`/api/v1/nodes/${getNode(pod)}`);
-    if (spec?.['unschedulable'] === true) await this.#runOrFail('kubectl', 'uncordon', getNode(pod));
-    await this.#runOrFail('kubectl', 'create', '-f', `${pod}.yaml`);
+    if (spec?.['unschedulable'] === true) await this.#runQuietly('kubectl', 'uncordon', getNode(pod));
+    await this.#runQuietly('kubectl', 'create', '-f', `${pod}.yaml`);
     await this.#waitUntilReady(pod);
-    await this.#waitForStatus(leader, `${etcd.members.length}/${etcd.members.length}`);
+    await this.#waitForHealthyStatus(leader);
   }
 
   listSuggestions({ leader, followers: [first, second] }: Pods): readonly Suggestion[] {
@@ -258,18 +262,27 @@ export class KubernetesStage implements Stage {
 
   async #attempt(pod: string, trying: () => Promise<CommandOutcome>): Promise<Attempt> {
     const sinceMs = Date.now();
-    return this.#toAttempt(pod, await trying(), sinceMs);
+    const outcome = await trying();
+    await this.#switchReplica(pod, sinceMs);
+    return toAttempt(outcome);
   }
 
-  /** Replicas take turns, so that a request never goes to the replica that allowed the previous one. */
-  async #toAttempt(pod: string, { exitCode, text }: CommandOutcome, sinceMs: number): Promise<Attempt> {
-    const by = await this.guard.findAnsweringReplica(pod, sinceMs);
-    this.guard.askAnother(by);
-    return { allowed: exitCode === 0, text, outcome: `exit code ${exitCode}, answered by ${by}` };
+  /** Returns the replica that answered for the pod, and sends the next request to the other one. */
+  async #switchReplica(pod: string, sinceMs: number): Promise<string> {
+    const replica = await this.guard.findAnsweringReplica(pod, sinceMs);
+    this.guard.askAnother(replica);
+    return replica;
+  }
+
+  /** The column HEALTHY while all members are healthy. */
+  get #fullHealth(): string {
+    const { length } = this.#parts.etcd.members;
+    return `${length}/${length}`;
   }
 
   /** The replica that keeps the status writes it a moment after something has changed. */
-  async #waitForStatus(leader: string, health: string): Promise<void> {
+  async #waitForHealthyStatus(leader: string): Promise<void> {
+    const health = this.#fullHealth;
     await until(`the EtcdGuard's status says ${leader} and ${health}`, async () => {
       const { status } = await this.#parts.api.admin.get(`${GUARDS}/etcd`);
       return status?.['leader'] === leader && status['health'] === health;
@@ -283,12 +296,22 @@ export class KubernetesStage implements Stage {
     return outcome;
   }
 
+  /** Runs a command that only prepares the next step, and does not show it. */
+  async #runQuietly(...line: Command): Promise<void> {
+    const { exitCode, text } = await this.#parts.shell.runQuietly(...line);
+    check(exitCode === 0, `${line.join(' ')} ended with exit code ${exitCode}: ${text}`);
+  }
+
   async #waitUntilReady(pod: string): Promise<void> {
     await until(`${pod} is ready`, async () => {
       const { status } = await this.#parts.api.admin.get(`${PODS}/${pod}`);
       return isReady(status);
     });
   }
+}
+
+function toAttempt({ exitCode, text }: CommandOutcome): Attempt {
+  return { allowed: exitCode === 0, text };
 }
 
 function buildDeleteCommand(pod: string): Command {
@@ -311,6 +334,7 @@ function guardManifest({ members }: EtcdCluster): string {
     metadata: { name: 'etcd', namespace: 'default' },
     spec: {
       selector: { matchLabels: { app: 'etcd' } },
+      policy: { deletionProtection: true },
       ...(shared && { members: { addresses } }),
     },
   });

@@ -6,10 +6,10 @@ import { startEtcdCluster, type EtcdCluster, type EtcdClusterOptions } from '../
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
 import { findKubernetesBinaries } from '../../test/harness/programs/kubernetes-binaries.ts';
 import { findFreePort } from '../../test/harness/network/loopback.ts';
-import { startPrometheus, type Prometheus } from '../../test/harness/programs/prometheus.ts';
+import { findPrometheusBinary, startPrometheus, type Prometheus } from '../../test/harness/programs/prometheus.ts';
 import { InvalidSetting } from '../../test/harness/programs/provided.ts';
 import { reapEverything, createTemporaryDirectory } from '../../test/harness/processes/reaper.ts';
-import { MissingBinary, requireBinary } from '../../test/harness/programs/require-binary.ts';
+import { requireBinary } from '../../test/harness/programs/require-binary.ts';
 import { showCounters } from './counters.ts';
 import { PROGRAM, type Guard } from './guard.ts';
 import { readVersion } from './installation.ts';
@@ -18,7 +18,7 @@ import { UnexpectedOutcome, printPlain, silence } from './narration.ts';
 import { ReviewsStage } from './reviews-stage.ts';
 import { Shell } from './shell.ts';
 import type { Pods } from './stage.ts';
-import { playStory, type Scene } from './story.ts';
+import { playStory, printSummary, type Scene } from './story.ts';
 
 interface Options {
   readonly keep: boolean;
@@ -26,7 +26,6 @@ interface Options {
 }
 
 interface DemoParts extends Scene {
-  readonly shell: Shell;
   readonly prometheus: Prometheus | null;
   readonly directory: string;
   /** Without an API server there is none. */
@@ -45,8 +44,11 @@ async function runDemo({ keep, kubernetes }: Options, interruption: Interruption
   const everything = await setUp(kubernetes, interruption.signal);
   let exitCode = 0;
   try {
-    const { prometheus, shell, stage } = everything;
-    await showCounters({ guard: stage.guard, shell }, prometheus, await playStory(everything));
+    const { prometheus, stage, kubeconfig } = everything;
+    await showCounters(stage.guard, prometheus, await playStory(everything));
+    printSummary({ hasKubernetes: kubeconfig !== null });
+    if (!keep)
+      printPlain('\nTo try commands yourself, run scripts/demo.sh --keep. README.md shows how to install etcd-guard.');
   } catch (error) {
     if (interruption.signal.aborted) return 1;
     reportFailure(error, everything.stage.guard);
@@ -63,9 +65,10 @@ async function runDemo({ keep, kubernetes }: Options, interruption: Interruption
 
 async function setUp(kubernetes: boolean, signal: AbortSignal): Promise<DemoParts> {
   const { path: directory } = await createTemporaryDirectory('etcd-guard-demo');
-  // Says on stderr why there is none, and what would get one.
+  // Both say on stderr why there is none.
   const binaries = kubernetes ? await findKubernetesBinaries('--quick') : undefined;
-  printPlain(`Starting etcd, etcd-guard${binaries === undefined ? '' : ', kube-apiserver'} ...`);
+  const prometheusBinary = await findPrometheusBinary();
+  printPlain('Starting the servers ...');
   const [etcd, api] = await Promise.all([
     startEtcdCluster(binaries === undefined ? {} : await chooseAddresses()),
     binaries === undefined ? null : startKubeApiserver(),
@@ -75,9 +78,9 @@ async function setUp(kubernetes: boolean, signal: AbortSignal): Promise<DemoPart
   const shell = new Shell({ cwd: directory, env, signal });
   const parts = { etcd, shell, directory };
   const stage = await (api === null ? ReviewsStage.start(parts) : KubernetesStage.start({ ...parts, api }));
-  const prometheus = await startMonitoring(stage.guard);
+  const prometheus = prometheusBinary === undefined ? null : await startMonitoring(prometheusBinary, stage.guard);
   printPlain(await buildIntroduction(etcd, api));
-  return { ...parts, kubeconfig: api?.kubeconfig ?? null, prometheus, stage };
+  return { etcd, directory, kubeconfig: api?.kubeconfig ?? null, prometheus, stage };
 }
 
 /** Returns a loopback address for each member, as pods have. Returns none if there is only one, as on macOS. */
@@ -109,38 +112,39 @@ async function writeCommands(directory: string, api: KubeApiserver | null): Prom
   return bin;
 }
 
-async function startMonitoring(guard: Guard): Promise<Prometheus | null> {
-  try {
-    requireBinary('promtool');
-    return await startPrometheus({
-      scrapeConfigs: [{ job_name: 'etcd-guard', static_configs: [{ targets: guard.metricsAddresses }] }],
-    });
-  } catch (error) {
-    if (!(error instanceof MissingBinary)) throw error;
-    printPlain(`Without Prometheus: ${error.message}`);
-    return null;
-  }
+function startMonitoring(binary: string, guard: Guard): Promise<Prometheus> {
+  return startPrometheus({
+    binary,
+    scrapeConfigs: [{ job_name: 'etcd-guard', static_configs: [{ targets: guard.metricsAddresses }] }],
+  });
 }
 
 async function buildIntroduction(etcd: EtcdCluster, api: KubeApiserver | null): Promise<string> {
   const [first] = etcd.members;
   const version = first && (await etcd.readStatus(first.name))?.version;
-  const front =
+  const members = `Three members of etcd ${version ?? ''}`;
+  const lines =
     api === null
-      ? 'etcd-guard over TLS, asked as an API server would ask it'
-      : `two replicas of etcd-guard over TLS, behind kube-apiserver ${await readVersion(api)}`;
-  return `Three members of etcd ${version ?? ''}; ${front}.`;
+      ? [
+          `${members} and etcd-guard run on this machine, without Kubernetes.`,
+          'At each ">", the demo sends the request that an API server would send. It stops a member if that is allowed.',
+        ]
+      : [
+          `${members}, kube-apiserver ${await readVersion(api)} and two replicas of etcd-guard run on this machine.`,
+          'Each member is a pod on its own node. The demo stands in for the kubelets, and recreates deleted pods.',
+        ];
+  return [...lines, 'Each line that begins with "#" is a comment by the demo.'].join('\n');
 }
 
 async function keepRunning(everything: DemoParts, stop: AbortSignal): Promise<void> {
   const { etcd, stage, prometheus, directory, kubeconfig } = everything;
   const settings = ['export PATH="$PWD/bin:$PATH"', ...(kubeconfig === null ? [] : [`KUBECONFIG=${kubeconfig}`])];
-  printPlain('\nAll of it goes on running. In another terminal, begin with\n');
+  printPlain('\nEverything keeps running. In another terminal, first run\n');
   printPlain(`  cd ${directory} && ${settings.join(' ')}\n`);
   printPlain(
     kubeconfig === null
       ? 'and try:\n'
-      : 'and try, in any order; a pod that goes is back ten seconds later, and leadership moves:\n',
+      : 'and try these in any order. A deleted pod is back after ten seconds, and the leader may change:\n',
   );
   for (const { line, shows } of stage.listSuggestions(await findPods(etcd))) {
     printPlain(`  # ${shows}\n  ${line}`);
@@ -149,9 +153,16 @@ async function keepRunning(everything: DemoParts, stop: AbortSignal): Promise<vo
     printPlain(`  # etcd-guard's counters; its status page is http://${address}/`);
     printPlain(`  curl -s http://${address}/metrics | grep ^etcdguard_`);
   }
-  if (prometheus !== null) printPlain(`  # Prometheus, in a browser\n  ${prometheus.url}`);
-  printPlain(`\nCtrl-C here ends it and clears it away; so does, from there: kill ${process.pid}`);
+  if (prometheus !== null) await suggestQuery(prometheus);
+  printPlain(`\nTo stop the demo and remove its files, press Ctrl-C here, or run: kill ${process.pid}`);
   await stage.keepRunning(stop);
+}
+
+async function suggestQuery(prometheus: Prometheus): Promise<void> {
+  const { url } = prometheus;
+  const pages = (await prometheus.hasWebPages()) ? `; its web page is ${url}/` : '';
+  printPlain(`  # the denials in Prometheus${pages}`);
+  printPlain(`  curl -s ${url}/api/v1/query -d 'query=sum by (reason) (etcdguard_denials_total) > 0'`);
 }
 
 async function findPods(etcd: EtcdCluster): Promise<Pods> {

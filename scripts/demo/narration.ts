@@ -19,7 +19,12 @@ export function silence(): void {
 /** Prints the heading of the next chapter. */
 export function printChapter(title: string): void {
   chapters += 1;
-  write(`\n${style('bold', `${chapters}. ${title}`)}\n`);
+  printHeading(`${chapters}. ${title}`);
+}
+
+/** Prints a heading without a number. */
+export function printHeading(title: string): void {
+  write(`\n${style('bold', title)}\n`);
 }
 
 /** Prints a command as a user would type it. */

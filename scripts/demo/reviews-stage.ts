@@ -10,9 +10,9 @@ import type { EtcdCluster } from '../../test/harness/etcd/etcd-cluster.ts';
 import { etcdPod } from '../../test/harness/workloads/etcd-pods.ts';
 import { until } from '../../test/harness/processes/until.ts';
 import { Guard } from './guard.ts';
-import { printChapter, check, printOutput, printPlain, printRemark, request } from './narration.ts';
+import { printChapter, check, printOutput, request } from './narration.ts';
 import type { Shell } from './shell.ts';
-import type { Attempt, Health, Pods, Presence, Stage, Suggestion } from './stage.ts';
+import type { Attempt, Pods, Presence, Stage, Suggestion } from './stage.ts';
 
 const USER = { username: 'kubernetes-admin', groups: ['system:masters', 'system:authenticated'] };
 const GRACE_SECONDS = 30;
@@ -68,21 +68,20 @@ export class ReviewsStage implements Stage {
     check(exitCode === 0, `cat ended with exit code ${exitCode}`);
   }
 
-  async showCluster(leader: string, { healthy, voters }: Health): Promise<void> {
+  async showCluster(leader: string): Promise<void> {
     const { exitCode, text } = await this.#parts.shell.show(...STATUS);
     check(exitCode === 0, `etcd-guard status ended with exit code ${exitCode}`);
-    const row = new RegExp(String.raw`^default/etcd +${leader} +${healthy}/${voters} `, 'm');
-    check(row.test(text), `${leader} leads, and ${healthy} of ${voters} members are healthy`);
+    const row = new RegExp(String.raw`^default/etcd +${leader} +3/3 `, 'm');
+    check(row.test(text), `${leader} leads, and all three members are healthy`);
   }
 
   async deletePod(pod: string): Promise<Attempt> {
-    this.#show('DELETE pods', pod);
+    request(`delete pod ${pod}`);
     return this.#execute(pod, await this.#post(deletion(this.#manifest(pod), false)));
   }
 
   async deleteBoth([one, other]: readonly [string, string]): Promise<readonly [Attempt, Attempt]> {
-    this.#show('DELETE pods', one);
-    this.#show('DELETE pods', other);
+    request(`delete pod ${one} and delete pod ${other}, at the same moment`);
     const attempts = await Promise.all([
       this.#post(deletion(this.#manifest(one), false)),
       this.#post(deletion(this.#manifest(other), false)),
@@ -96,12 +95,11 @@ export class ReviewsStage implements Stage {
   /** Without an API server, Events only go to the log. */
   async showEvents(): Promise<void> {}
 
-  async showDeletionProtection(): Promise<void> {
-    printPlain('\nDeletion protection is not shown: it keeps PVCs, which only Kubernetes has.');
-  }
+  /** Only Kubernetes has PVCs. */
+  async showDeletionProtection(): Promise<void> {}
 
   async drain(pod: string): Promise<Attempt> {
-    this.#show('CREATE pods/eviction', pod);
+    request(`evict pod ${pod}`);
     return this.#execute(pod, await this.#post(eviction(pod)));
   }
 
@@ -170,14 +168,9 @@ export class ReviewsStage implements Stage {
     });
   }
 
-  #show(what: string, pod: string): void {
-    request(`POST ${this.#url} (${what} ${pod})`);
-  }
-
   async #execute(pod: string, attempt: Attempt): Promise<Attempt> {
     printOutput(attempt.text);
     if (attempt.allowed && this.#parts.etcd.member(pod).process.running) {
-      printRemark(`so ${pod} gets SIGTERM, as from its kubelet`);
       await this.#parts.etcd.stopMember(pod);
     }
     return attempt;
@@ -192,7 +185,6 @@ export class ReviewsStage implements Stage {
     return {
       allowed,
       text: [...warnings.map((warning) => `Warning: ${warning}`), ...said].join('\n'),
-      outcome: status ? `code ${status.code}` : 'allowed',
     };
   }
 }

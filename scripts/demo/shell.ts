@@ -56,7 +56,7 @@ export class Shell {
   }
 }
 
-function formatCommand(words: Command): string {
+export function formatCommand(words: Command): string {
   return words.map(quote).join(' ');
 }
 

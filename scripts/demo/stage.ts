@@ -5,18 +5,10 @@ export interface Attempt {
   readonly allowed: boolean;
   /** The text that the caller received. */
   readonly text: string;
-  /** How the caller sees the outcome: `exit code 1`. */
-  readonly outcome: string;
 }
 
 /** Terminating pods are `going`. */
 export type Presence = 'there' | 'going' | 'gone';
-
-/** etcd-guard's counts of the voting members. */
-export interface Health {
-  readonly voters: number;
-  readonly healthy: number;
-}
 
 /** The pods' roles when the suggestions were made. Trying the suggestions changes them. */
 export interface Pods {
@@ -35,8 +27,8 @@ export interface Stage {
   readonly guard: Guard;
   /** Shows how pods get protected, and waits until they are. */
   protect(): Promise<void>;
-  /** Shows the cluster as etcd-guard sees it, and checks that it matches. */
-  showCluster(leader: string, health: Health): Promise<void>;
+  /** Shows the cluster as etcd-guard sees it, and checks that it has this leader and three healthy members. */
+  showCluster(leader: string): Promise<void>;
   /** As `kubectl delete pod` does it; ends once an allowed one is gone. */
   deletePod(pod: string): Promise<Attempt>;
   /** The same for two pods at the same moment. */

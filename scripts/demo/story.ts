@@ -1,6 +1,6 @@
 import type { EtcdCluster } from '../../test/harness/etcd/etcd-cluster.ts';
 import { until } from '../../test/harness/processes/until.ts';
-import { printChapter, check, printCommand, printRemark } from './narration.ts';
+import { printChapter, check, printCommand, printHeading, printPlain, printRemark } from './narration.ts';
 import type { Attempt, Stage } from './stage.ts';
 
 export interface Scene {
@@ -10,8 +10,6 @@ export interface Scene {
 
 /** What was refused, by `operation/reason`: the counters must have at least that. */
 export type Refusals = ReadonlyMap<string, number>;
-
-const VOTERS = 3;
 
 /** Shows and checks everything, in order. */
 export async function playStory(scene: Scene): Promise<Refusals> {
@@ -30,12 +28,25 @@ export async function playStory(scene: Scene): Promise<Refusals> {
   ]);
 }
 
+/** Sums up the story, every step of which was checked. */
+export function printSummary({ hasKubernetes }: { readonly hasKubernetes: boolean }): void {
+  const lines = [
+    'Deleting the leader was denied, also after the leader had changed.',
+    'Deleting one follower was allowed. Deleting a second was denied, because the quorum needed it.',
+    'Evicting the leader, as a drain does, succeeded: etcd-guard transferred leadership first.',
+    ...(hasKubernetes ? ["Deleting etcd's data was denied, even while etcd was stopped."] : []),
+  ];
+  printHeading('Summary');
+  for (const line of lines) printPlain(`- ${line}`);
+  if (!hasKubernetes) printPlain("- The protection of etcd's PVCs was not shown, because it needs Kubernetes.");
+}
+
 async function showLeader({ etcd, stage }: Scene): Promise<void> {
   await stage.protect();
-  printChapter('Who leads?');
+  printChapter('etcd-guard shows the leader, and which pods can be deleted');
   const { name } = await etcd.waitForLeader();
-  await stage.showCluster(name, { voters: VOTERS, healthy: VOTERS });
-  printRemark(`by etcdctl endpoint status: ${name}`);
+  await stage.showCluster(name);
+  printRemark(`etcd itself confirms that ${name} is the leader.`);
 }
 
 async function showLeaderRefused(scene: Scene): Promise<void> {
@@ -46,7 +57,7 @@ async function showLeaderRefused(scene: Scene): Promise<void> {
   expectRefused(attempt, ` ${leader.name} leads etcd cluster default/etcd`);
   await expectToStay(scene, leader.name);
   check((await etcd.waitForLeader()).id === leader.id, `${leader.name} leads no more`);
-  printRemark(`${attempt.outcome}; ${leader.name} is still there and still leads`);
+  printRemark(`${leader.name} is still running, and is still the leader.`);
 }
 
 async function showOneFollowerAtATime(scene: Scene): Promise<void> {
@@ -56,13 +67,13 @@ async function showOneFollowerAtATime(scene: Scene): Promise<void> {
   printChapter('Deleting a follower is allowed');
   const allowed = await stage.deletePod(first);
   await expectDeleted(scene, first, allowed);
-  printRemark(`${allowed.outcome}; ${first} is gone`);
+  printRemark(`${first} has stopped.`);
 
-  printChapter('Meanwhile deleting the other follower is denied: two of three are the quorum');
+  printChapter('Deleting the other follower is now denied, because the quorum needs two of the three members');
   const attempt = await stage.deletePod(second);
   expectRefused(attempt, buildQuorumMessage(second));
   await expectToStay(scene, second);
-  printRemark(`${attempt.outcome}; ${second} is still there`);
+  printRemark(`${second} is still running.`);
   await restorePod(scene, first);
 }
 
@@ -70,7 +81,7 @@ async function showOneFollowerAtATime(scene: Scene): Promise<void> {
 async function showConcurrentDeletions(scene: Scene): Promise<'QuorumAtRisk' | 'Unverifiable'> {
   const { stage } = scene;
   const pods = await getTwoFollowers(scene);
-  printChapter('Both followers at the same moment: only one is deleted');
+  printChapter('If both followers are deleted at the same moment, only one deletion is allowed');
   const [first, second] = await stage.deleteBoth(pods);
   const outcomes = [
     { pod: pods[0], attempt: first },
@@ -83,7 +94,7 @@ async function showConcurrentDeletions(scene: Scene): Promise<'QuorumAtRisk' | '
   const unproven = ` can spare ${other.pod}: `;
   expectRefused(other.attempt, buildQuorumMessage(other.pod), unproven);
   await expectToStay(scene, other.pod);
-  printRemark(outcomes.map(({ pod, attempt }) => `${pod}: ${attempt.outcome}`).join('; '));
+  printRemark(`${one.pod} has stopped, and ${other.pod} is still running.`);
   await stage.showReservation(one.pod);
   await restorePod(scene, one.pod);
   return other.attempt.text.includes(unproven) ? 'Unverifiable' : 'QuorumAtRisk';
@@ -91,7 +102,7 @@ async function showConcurrentDeletions(scene: Scene): Promise<'QuorumAtRisk' | '
 
 async function showHandOff(scene: Scene): Promise<void> {
   const { etcd, stage } = scene;
-  printChapter('Draining the node of the leader: leadership is transferred before the pod is evicted');
+  printChapter("Draining the leader's node works, because etcd-guard transfers leadership first");
   const before = await etcd.waitForLeader();
   const attempt = await stage.drain(before.name);
   await expectDeleted(scene, before.name, attempt);
@@ -101,14 +112,13 @@ async function showHandOff(scene: Scene): Promise<void> {
     ({ labels }) => labels['outcome'] === 'moved',
   );
   check(moved?.value === 1, `etcd-guard counts ${String(moved?.value)} hand-offs`);
-  printRemark(`${attempt.outcome}; ${before.name} transferred leadership to ${after.name}, and is gone`);
-  await stage.showCluster(after.name, { voters: VOTERS, healthy: VOTERS - 1 });
+  printRemark(`${after.name} became the leader, and then ${before.name} was evicted.`);
   await restorePod(scene, before.name);
 }
 
 async function showLeaderChange(scene: Scene): Promise<void> {
   const { etcd, stage } = scene;
-  printChapter('The leader dies: protection moves to the new one');
+  printChapter('If the leader crashes, the new leader is protected');
   const dead = await etcd.waitForLeader();
   printCommand(`kill -9 ${dead.process.pid}  # ${dead.name}`);
   const killedAt = performance.now();
@@ -120,16 +130,16 @@ async function showLeaderChange(scene: Scene): Promise<void> {
   const seconds = ((performance.now() - killedAt) / 1000).toFixed(1);
   check(!dryRun.allowed, `${leader} could have been deleted while one of three members is dead`);
   check((await etcd.waitForLeader()).name === leader, `${leader} is protected, but does not lead`);
-  printRemark(`${seconds} s later ${leader} leads and is protected; until then neither survivor could be deleted`);
+  printRemark(`After ${seconds} s, ${leader} is the leader. Until then, neither running member could be deleted.`);
 
   const attempt = await stage.deletePod(leader);
   expectRefused(attempt, ` ${leader} leads etcd cluster default/etcd`);
   await expectToStay(scene, leader);
-  printRemark(`${attempt.outcome}; ${leader} is still there`);
+  printRemark(`${leader} is still running.`);
 
   const allowed = await stage.deletePod(dead.name);
   await expectDeleted(scene, dead.name, allowed);
-  printRemark(`${allowed.outcome}; the dead member can be replaced`);
+  printRemark('The pod of the crashed member can be deleted, so that it gets replaced.');
   await restorePod(scene, dead.name);
 }
 
@@ -155,7 +165,7 @@ async function getTwoFollowers({ etcd }: Scene): Promise<readonly [string, strin
 
 async function restorePod({ stage }: Scene, pod: string): Promise<void> {
   await stage.bringBack(pod);
-  printRemark(`${pod} is back: all three members are healthy`);
+  printRemark(`The demo has started ${pod} again, and all three members are healthy.`);
 }
 
 function buildQuorumMessage(pod: string): string {

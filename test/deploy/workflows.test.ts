@@ -138,16 +138,18 @@ test('a release publishes nothing before every other workflow has passed', () =>
 });
 
 test('Renovate finds the releases that scripts fetch', () => {
+  const manager = z.looseObject({ managerFilePatterns: z.tuple([z.string()]), matchStrings: z.tuple([z.string()]) });
   const { customManagers } = z
-    .looseObject({
-      customManagers: z.tuple([z.looseObject({ matchStrings: z.tuple([z.string()]) })]),
-    })
+    .looseObject({ customManagers: z.array(manager) })
     .parse(JSON.parse(readFileSync(join(ROOT, '.github/renovate.json'), 'utf8')));
-  const found = ['kubernetes', 'helm', 'other-node'].flatMap((name) => {
-    const script = readFileSync(join(ROOT, `scripts/${name}.sh`), 'utf8');
-    const [pattern] = customManagers[0].matchStrings;
-    return [...script.matchAll(new RegExp(pattern, 'g'))].map(({ groups }) => groups?.['packageName']);
-  });
+  const scripts = ['kubernetes', 'helm', 'other-node', 'prometheus'].map((name) => `scripts/${name}.sh`);
+  const found = customManagers.flatMap(({ managerFilePatterns: [files], matchStrings: [pattern] }) =>
+    scripts
+      .filter((path) => new RegExp(files.slice(1, -1)).test(path))
+      .flatMap((path) => Array.from(readFileSync(join(ROOT, path), 'utf8').matchAll(new RegExp(pattern, 'g'))))
+      .map(({ groups }) => groups?.['packageName']),
+  );
   const node = 'conda-forge/nodejs';
-  expect(found).toEqual(['conda-forge/kubernetes-server', 'conda-forge/kubernetes-helm', node, node, node]);
+  const fromConda = ['conda-forge/kubernetes-server', 'conda-forge/kubernetes-helm', node, node, node];
+  expect(found).toEqual([...fromConda, 'prometheus/prometheus']);
 });

@@ -5,10 +5,17 @@ import { z } from 'zod';
 import { findFreePort } from '../network/loopback.ts';
 import { ManagedProcess } from '../processes/managed-process.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
+import { runProvider } from './provided.ts';
 import { requireBinary } from './require-binary.ts';
 import { until } from '../processes/until.ts';
 
+const SCRIPT = 'prometheus.sh';
+/** The script's exit code if there is no Prometheus. */
+const NONE = 3;
+
 export interface PrometheusOptions {
+  /** The path of the server. By default, it comes from the PATH. */
+  readonly binary?: string;
   /** The scrape_configs section of Prometheus' configuration. */
   readonly scrapeConfigs: readonly Readonly<Record<string, unknown>>[];
   /** Files of alerting and recording rules. */
@@ -31,9 +38,17 @@ const answerSchema = z.object({
   }),
 });
 
+/** Returns the path of a Prometheus, and fetches one if needed. If there is none, the script prints the reason. */
+export async function findPrometheusBinary(): Promise<string | undefined> {
+  const { exitCode, stdout, stderr } = await runProvider(SCRIPT, [], true);
+  if (exitCode === NONE) return undefined;
+  if (exitCode !== 0) throw new Error(`${SCRIPT}: ${stderr}`);
+  return stdout;
+}
+
 /** Starts a Prometheus on loopback with nothing in its database. */
 export async function startPrometheus(options: PrometheusOptions): Promise<Prometheus> {
-  const prometheus = requireBinary('prometheus');
+  const prometheus = options.binary ?? requireBinary('prometheus');
   const directory = await createTemporaryDirectory('prometheus');
   const config = join(directory.path, 'prometheus.yaml');
   await writeFile(
@@ -77,6 +92,11 @@ export class Prometheus {
     this.url = url;
     this.process = process;
     this.#directory = directory;
+  }
+
+  /** Debian's program has no web pages unless its package is installed. */
+  async hasWebPages(): Promise<boolean> {
+    return (await fetch(this.url)).ok;
   }
 
   /** Evaluates an expression that returns an instant vector. */

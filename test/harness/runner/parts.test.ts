@@ -81,8 +81,11 @@ describe('the table of parts', () => {
     const unnamed = FILES.filter((file) => isOfProcesses(file))
       .flatMap((file) => [...collectImports(file)])
       .filter((file) => /(?<!function )requireBinary\((?!')/.test(readText(file)));
-    // That test builds its own PATH from programs that every system has.
-    expect([...new Set(unnamed)]).toEqual(['test/integration/deploy-scripts.test.ts']);
+    // These tests build their own PATH from programs that every system has.
+    expect([...new Set(unnamed)]).toEqual([
+      'test/integration/deploy-scripts.test.ts',
+      'test/integration/prometheus-script.test.ts',
+    ]);
   });
 });
 
