@@ -92,6 +92,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/verification.test.ts': [...CONTROLLERS, 'helm'],
   'test/e2e/webhook-timeout.test.ts': KUBERNETES,
   'test/e2e/webhook.test.ts': [...KUBERNETES, 'prometheus'],
+  'test/e2e/without-replicas.test.ts': [...CONTROLLERS, 'helm'],
   'test/integration/access-components.test.ts': ['prometheus', 'openssl'],
   'test/integration/advice.test.ts': [...ETCD, 'login etcd'],
   'test/integration/alerts.test.ts': [...ETCD, 'helm', 'prometheus', 'promtool'],
@@ -152,6 +153,8 @@ const NIGHTLY = [
   'e2e/installation',
   // It takes minutes, and the unit tests of test/status/trial cover the record.
   'e2e/trial',
+  // It follows two pages for rare setups, and runs none of etcd-guard's code.
+  'e2e/without-replicas',
 ].map((name) => `test/${name}.test.ts`);
 
 /** The files that this run does not include. */
