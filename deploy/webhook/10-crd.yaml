@@ -775,8 +775,9 @@ spec:
                       type: array
                       description: >-
                         The periods whose requests may be missing, because etcd-guard was down for minutes,
-                        an older version ran, or the API server did not call the webhook. If there are too
-                        many, the oldest are joined.
+                        a version before 0.6.0 ran, or the webhook was not registered for the namespace. A
+                        webhook that the API server can't reach causes no gap. If there are too many gaps,
+                        the oldest are joined.
                       items:
                         type: object
                         properties:
@@ -813,7 +814,8 @@ spec:
                             format: int64
                             description: >-
                               The number of incidents. A request is a retry, and is not counted, if it
-                              follows one for the same uid within an hour.
+                              follows one for the same uid within an hour, or within a minute for a
+                              StatefulSet.
                             minimum: 0
                           lastTime:
                             type: string
@@ -846,6 +848,50 @@ spec:
                                 - time
                                 - uid
                             maxItems: 16
+                          operations:
+                            type: array
+                            description: >-
+                              Divides count by operation, and names the callers. Version 0.6.0 adds only to
+                              count, so the sum can be lower.
+                            items:
+                              type: object
+                              properties:
+                                operation:
+                                  type: string
+                                  description: >-
+                                    Eviction, Deletion or Update. Unknown for the requests that were
+                                    recorded by version 0.6.0, or with its CRD.
+                                  maxLength: 253
+                                count:
+                                  type: integer
+                                  format: int64
+                                  description: >-
+                                    The number of incidents that began with this operation. It is 0 if each
+                                    request followed one of another operation for the same uid.
+                                  minimum: 0
+                                lastTime:
+                                  type: string
+                                  format: date-time
+                                  description: When the last request was made, if that is known.
+                                lastObject:
+                                  type: string
+                                  description: The name of the last request's object, if that is known.
+                                  maxLength: 253
+                                callers:
+                                  type: array
+                                  description: The first eight distinct users who made such a request.
+                                  items:
+                                    type: string
+                                    maxLength: 253
+                                  maxItems: 8
+                                hasMoreCallers:
+                                  type: boolean
+                                  description: True if there were more users than callers can hold.
+                              required:
+                                - callers
+                                - count
+                                - operation
+                            maxItems: 4
                         required:
                           - count
                           - kind
@@ -899,6 +945,50 @@ spec:
                               - time
                               - uid
                           maxItems: 16
+                        operations:
+                          type: array
+                          description: >-
+                            Divides count by operation, and names the callers. Version 0.6.0 adds only to
+                            count, so the sum can be lower.
+                          items:
+                            type: object
+                            properties:
+                              operation:
+                                type: string
+                                description: >-
+                                  Eviction, Deletion or Update. Unknown for the requests that were recorded
+                                  by version 0.6.0, or with its CRD.
+                                maxLength: 253
+                              count:
+                                type: integer
+                                format: int64
+                                description: >-
+                                  The number of incidents that began with this operation. It is 0 if each
+                                  request followed one of another operation for the same uid.
+                                minimum: 0
+                              lastTime:
+                                type: string
+                                format: date-time
+                                description: When the last request was made, if that is known.
+                              lastObject:
+                                type: string
+                                description: The name of the last request's object, if that is known.
+                                maxLength: 253
+                              callers:
+                                type: array
+                                description: The first eight distinct users who made such a request.
+                                items:
+                                  type: string
+                                  maxLength: 253
+                                maxItems: 8
+                              hasMoreCallers:
+                                type: boolean
+                                description: True if there were more users than callers can hold.
+                            required:
+                              - callers
+                              - count
+                              - operation
+                          maxItems: 4
                       required:
                         - count
                         - lastCaller

@@ -35,7 +35,7 @@ const reported = (text: string) => ({ isAllowed: true, stderr: expect.stringCont
 describe('the commands of docs/audit-mode.md for Helm', () => {
   const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/shop/etcdguards/etcd';
   const [, INSTALL = ''] = readCommands('Start the trial');
-  const [, TO_ENFORCING = ''] = readCommands('Switch to enforcing');
+  const TO_ENFORCING = readCommands('Switch to enforcing').find((command) => command.startsWith('helm ')) ?? '';
   const [TO_AUDIT = ''] = readCommands('Switch back to audit mode');
 
   let upgraded: UpgradedCluster;

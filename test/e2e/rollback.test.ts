@@ -8,10 +8,11 @@ import {
   FIRST_CHART,
   FIRST_DELETION_PROTECTION,
   LAST_OF_0_4,
+  LATEST_RELEASE,
 } from '../harness/programs/earlier-program.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { readBlocks, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
-import { testNightly } from '../harness/runner/once.ts';
+import { casesNightly, testNightly } from '../harness/runner/once.ts';
 import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 
 const POLL = { timeout: 60_000, interval: 200 };
@@ -255,13 +256,17 @@ async function expectNothingLost(namespace: string, changeVersion: () => Promise
   expect(await tryRemove(`/api/v1/namespaces/${namespace}`, { dryRun: ['All'] })).toContain('has deletion protection');
 }
 
-test('the upgrade from the latest release, and its rollback, lose nothing', async () => {
-  const earlier = await buildEarlierProgram(LAST_OF_0_4);
-  const chart = await upgraded.unpackChart(LAST_OF_0_4);
-  const values = `--set autoProtect.enabled=true,${FAIL_FOR_ETCD},${DELETION_PROTECTION}`;
-  await upgraded.changeVersion(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values ${values}`, earlier);
+test.each([...casesNightly([['0.4.1', LAST_OF_0_4] as const]), ['the latest release', LATEST_RELEASE] as const])(
+  'the upgrade from %s, and its rollback, lose nothing',
+  async (_, revision) => {
+    const earlier = await buildEarlierProgram(revision);
+    const chart = await upgraded.unpackChart(revision);
+    const values = `--set autoProtect.enabled=true,${FAIL_FOR_ETCD},${DELETION_PROTECTION}`;
+    await upgraded.changeVersion(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values ${values}`, earlier);
 
-  await expectNothingLost('upgraded', () => upgraded.changeVersion(UPGRADE, inject('program')));
-  await expectNothingLost('rolled-back', () => upgraded.rollBack(earlier));
-  expect(await readStored('upgraded')).toMatchObject({ claims: 3, deletionProtection: true });
-});
+    const suffix = revision.slice(0, 8);
+    await expectNothingLost(`upgraded-${suffix}`, () => upgraded.changeVersion(UPGRADE, inject('program')));
+    await expectNothingLost(`rolled-back-${suffix}`, () => upgraded.rollBack(earlier));
+    expect(await readStored(`upgraded-${suffix}`)).toMatchObject({ claims: 3, deletionProtection: true });
+  },
+);

@@ -4,25 +4,30 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
 import { readBlocks, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
 import { runCommand } from '../harness/guard/command-line.ts';
-import { DELETION_PROTECTION, FAIL_FOR_ETCD } from '../harness/installations/auto-protected.ts';
+import { DELETION_PROTECTION, FAIL_FOR_ETCD, startChartReplica } from '../harness/installations/auto-protected.ts';
+import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
 import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
-import { buildEarlierProgram, LAST_OF_0_5 } from '../harness/programs/earlier-program.ts';
+import { buildEarlierProgram, LAST_OF_0_5, LAST_OF_0_6 } from '../harness/programs/earlier-program.ts';
 
 const POLL = { timeout: 60_000, interval: 300 };
 const TIMEOUT_MS = 300_000;
 const VALUES = `--set mode=audit,autoProtect.enabled=true,${FAIL_FOR_ETCD},${DELETION_PROTECTION}`;
 const [UPGRADE = ''] = readUpgradeBlocks('With Helm');
+const JOB = 'system:serviceaccount:shop:cleanup';
 const program = inject('program');
 
 let upgraded: UpgradedCluster;
 let api: KubeApiserver;
 let earlier: { readonly program: string; readonly chart: string };
+/** The version whose record has no `operations`. */
+let totalsOnly: typeof earlier;
 
 beforeAll(async () => {
   upgraded = await UpgradedCluster.start({ program, revision: LAST_OF_0_5, flags: VALUES, firstHost: 210 });
   ({ api } = upgraded.cluster);
   earlier = { program: await buildEarlierProgram(LAST_OF_0_5), chart: await upgraded.unpackChart(LAST_OF_0_5) };
+  totalsOnly = { program: await buildEarlierProgram(LAST_OF_0_6), chart: await upgraded.unpackChart(LAST_OF_0_6) };
 }, TIMEOUT_MS);
 
 afterAll(async () => {
@@ -66,16 +71,59 @@ async function awaitReviews(namespace: string): Promise<void> {
   await expect.poll(dryRun, POLL).toContain('would deny this request (LeaderProtected)');
 }
 
-/** Requests an eviction that a PDB rejects after etcd-guard has reviewed it, so that the pod stays. */
-async function evictInVain(namespace: string, name: string): Promise<void> {
+/** Creates a PDB that rejects each eviction after etcd-guard has reviewed it, so that the pod stays. */
+async function forbidEvictions(namespace: string): Promise<void> {
   await api.apply({
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',
     metadata: { name: 'etcd', namespace },
     spec: { maxUnavailable: 0, selector: {} },
   });
+}
+
+async function evictInVain(namespace: string, name: string): Promise<void> {
+  await forbidEvictions(namespace);
   const eviction = api.admin.create(`/api/v1/namespaces/${namespace}/pods/${name}/eviction`, { metadata: { name } });
   await expect(eviction).rejects.toThrow('disruption budget');
+}
+
+/** Runs kubectl as a user who may do anything. */
+function kubectlAs(user: string, command: string) {
+  return api.kubectl(...command.split(' '), `--as=${user}`, '--as-group=system:masters');
+}
+
+/** Deletes etcd-0 as this user, and starts it again as its controller and kubelet would. */
+async function replaceLeader(namespace: string, user: string): Promise<void> {
+  const { stderr } = await kubectlAs(user, `delete pod etcd-0 -n ${namespace} --wait=false`);
+  expect(stderr).toContain('would deny this request (LeaderProtected)');
+  await api.admin.delete(`/api/v1/namespaces/${namespace}/pods/etcd-0`, { gracePeriodSeconds: 0 });
+  const set = await api.admin.get(`/apis/apps/v1/namespaces/${namespace}/statefulsets/etcd`);
+  await upgraded.cluster.runPod(set, 0, upgraded.etcd.member('etcd-0').host);
+  await awaitReviews(namespace);
+}
+
+/** Drains etcd-0 from its node as this user, until the drain gives up at the PDB. */
+async function drainLeaderInVain(namespace: string, user: string): Promise<void> {
+  await forbidEvictions(namespace);
+  await api.apply({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'node-0' } });
+  // The pods of the other tests are on that node too.
+  await api.admin.patch(`/api/v1/namespaces/${namespace}/pods/etcd-0`, { metadata: { labels: { drain: namespace } } });
+  const { stderr } = await kubectlAs(user, `drain node-0 --pod-selector=drain=${namespace} --timeout=3s`);
+  expect(stderr).toContain('disruption budget');
+}
+
+/** Makes enforcing deny each eviction of the leader, instead of transferring leadership. */
+async function forbidTransfers(namespace: string): Promise<void> {
+  await api.admin.patch(getGuardPath(namespace), { spec: { policy: { handOff: [] } } });
+}
+
+/** Returns the REQUEST, COUNT and CALLERS of each row that `status -A` prints for LeaderProtected. */
+async function readRows(namespace: string): Promise<readonly string[]> {
+  const report = (await runStatus('-A'))
+    .split('\n\n')
+    .find((block) => block.startsWith(`${namespace}/etcd: The trial`));
+  const rows = (report ?? '').matchAll(/^deny \(LeaderProtected\) +(\w+) +(\d+) +\S+Z +pod\/etcd-0 +(.*)$/gm);
+  return Array.from(rows, (row) => row.slice(1).join(' '));
 }
 
 /** Makes the running version write the status, by a change of the spec. */
@@ -88,7 +136,7 @@ async function rewriteStatus(namespace: string): Promise<void> {
 
 const CHANGING_FIELDS = /^(managedFields|resourceVersion|(observedG|g)eneration|lastCheckTime|raftIndex|lag|message)$/;
 
-/** Returns all that 0.5.0 stores, once the running version has written the status. */
+/** Returns all that is stored besides the trial, once the running version has written the status. */
 async function readStored(namespace: string): Promise<unknown> {
   await rewriteStatus(namespace);
   const stored = {
@@ -99,6 +147,22 @@ async function readStored(namespace: string): Promise<unknown> {
   return JSON.parse(JSON.stringify(stored), (key, value) =>
     key === 'trial' || CHANGING_FIELDS.test(key) ? undefined : value,
   );
+}
+
+/** Returns the fields of the record that 0.6.0 knows, except for those that a restart changes. */
+async function readTotals(namespace: string): Promise<unknown> {
+  return JSON.parse(JSON.stringify(await readRecord(namespace)), (key, value) =>
+    ['operations', 'renewTime', 'gaps'].includes(key) ? undefined : value,
+  );
+}
+
+/** Checks that a change of version keeps all that 0.6.0 stores, and that the trial continues. */
+async function expectKeptBy(namespace: string, changeVersion: () => Promise<void>): Promise<void> {
+  const before = [await readStored(namespace), await readTotals(namespace)];
+  await changeVersion();
+  await awaitReviews(namespace);
+  expect([await readStored(namespace), await readTotals(namespace)]).toEqual(before);
+  expect(await readReport(namespace)).toMatchObject({ state: 'Recording' });
 }
 
 /** Counts the requests for single EtcdGuards, as the API server sees them. */
@@ -197,11 +261,108 @@ test(
     await upgraded.changeVersion(findCommand('Switch to enforcing', 'helm'), program);
     await expect.poll(() => readReport('shop'), POLL).toMatchObject({ state: 'Ended', record: { wouldDeny } });
     expect(await readReport('shop', '--via=webhook')).toEqual(await readReport('shop'));
-    expect(await runStatus('-A')).toMatch(/^deny \(LeaderProtected\) +1 +\S+Z +pod\/etcd-0 +\S+$/m);
+    expect(await runStatus('-A')).toMatch(/^deny \(LeaderProtected\) +deletion +1 +\S+Z +pod\/etcd-0 +\S+$/m);
+
+    expect(await runStatus('-A')).toMatch(/^deny \(\w+\) +update +1 +\S+Z +statefulset\/etcd +\S+$/m);
+    expect(await runStatus('-A')).toMatch(
+      /^deny \(\w+\) +deletion +1 +\S+Z +persistentvolumeclaim\/data-etcd-1 +\S+$/m,
+    );
 
     await pasteKubectl(findCommand('Switch to enforcing', 'kubectl patch').replace('NAME -n NS', 'etcd -n shop'));
     await rewriteStatus('shop');
     expect(await readReport('shop')).toBeUndefined();
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  "a job's deletion and a later drain that would be denied for the same reason have a row each",
+  async () => {
+    await startTrial('callers', { chart: CHART, program });
+    await replaceLeader('callers', JOB);
+    // Another drain has reserved a follower, so etcd can't spare the leader even after a transfer.
+    await evictInVain('callers', 'etcd-1');
+    await drainLeaderInVain('callers', 'alice');
+    await expect.poll(() => readRows('callers'), POLL).toEqual([`deletion 1 ${JOB}`, 'eviction 1 alice']);
+    expect(await readRecord('callers')).toMatchObject({
+      wouldDeny: [{ kind: 'Pod', reason: 'LeaderProtected', count: 2, lastCaller: 'alice' }],
+    });
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  'with the CRD of 0.6.0, the requests are of an unknown kind, and retries are neither counted nor written',
+  async () => {
+    await startTrial('pruned', { ...totalsOnly, program });
+    await forbidTransfers('pruned');
+    await replaceLeader('pruned', JOB);
+    await evictInVain('pruned', 'etcd-0');
+    await expect.poll(() => readRows('pruned'), POLL).toEqual(['unknown 2 kubernetes-admin']);
+
+    const writes = await countRequests('PUT');
+    let retries = 0;
+    const retry = () => evictInVain('pruned', 'etcd-0').then(() => (retries += 1));
+    // The recorder may write every 2 s.
+    await expect.poll(retry, { ...POLL, interval: 2_500 }).toBe(10);
+    // The Lease holder and the recorder may each renew a time.
+    expect((await countRequests('PUT')) - writes).toBeLessThanOrEqual(3);
+    expect(await readRows('pruned')).toEqual(['unknown 2 kubernetes-admin']);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  'a trial of 0.6.0 continues through the upgrade and the rollback, which loses only the operations',
+  async () => {
+    await startTrial('running', totalsOnly);
+    await forbidTransfers('running');
+    await replaceLeader('running', JOB);
+    await expect.poll(() => readRows('running'), POLL).toEqual([`unknown 1 ${JOB}`]);
+
+    await expectKeptBy('running', () => upgraded.changeVersion(UPGRADE, program));
+    await replaceLeader('running', 'alice');
+    await expect.poll(() => readRows('running'), POLL).toEqual([`unknown 1 ${JOB}`, 'deletion 1 alice']);
+
+    // An old replica with the new CRD, as during the rollout.
+    await expectKeptBy('running', () => upgraded.changeVersion('', totalsOnly.program));
+    await replaceLeader('running', 'bob');
+    await expect.poll(() => readRows('running'), POLL).toEqual([`unknown 2 ${JOB}, bob`, 'deletion 1 alice']);
+    await expectKeptBy('running', () => upgraded.changeVersion('', program));
+    await drainLeaderInVain('running', 'carol');
+    await expect
+      .poll(() => readRows('running'), POLL)
+      .toEqual([`unknown 2 ${JOB}, bob`, 'deletion 1 alice', 'eviction 1 carol']);
+
+    await expectKeptBy('running', () => upgraded.rollBack(totalsOnly.program));
+    await expect.poll(() => readRows('running'), POLL).toEqual(['unknown 4 carol']);
+    await expectKeptBy('running', () => upgraded.changeVersion(UPGRADE, program));
+    await expect.poll(() => readRows('running'), POLL).toEqual(['unknown 4 carol']);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  'the dry run before the switch reveals an unreachable webhook, which the record does not',
+  async ({ onTestFinished }) => {
+    await startTrial('blind', { chart: CHART, program });
+    const command = findCommand('Switch to enforcing', 'kubectl delete').replace('NS', 'blind');
+    const dryRun = () => api.kubectl(...command.split(' ').slice(1));
+    expect((await dryRun()).stderr).toContain('would deny this request (LeaderProtected)');
+
+    // This replica is no endpoint of the Service.
+    await upgraded.cluster.stopReplica();
+    const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
+    const replica = await startChartReplica({ api, program, kubeconfig, logLevel: 'info' });
+    onTestFinished(async () => void (await replica.process.stop()));
+    expect(await dryRun()).toMatchObject({ exitCode: 0, stderr: '' });
+    await api.admin.delete('/api/v1/namespaces/blind/pods/etcd-0');
+    await rewriteStatus('blind');
+    expect(await readReport('blind')).toMatchObject({
+      state: 'Recording',
+      message: expect.stringContaining('no would-be denials'),
+      note: expect.stringContaining("can't reach the webhook"),
+    });
   },
   TIMEOUT_MS,
 );

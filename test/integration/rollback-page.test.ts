@@ -11,6 +11,7 @@ import {
   LAST_OF_0_3,
   LAST_OF_0_4,
   LAST_OF_0_5,
+  LAST_OF_0_6,
 } from '../harness/programs/earlier-program.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
@@ -18,6 +19,7 @@ const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
 /** What the docs call each released revision. */
 const VERSIONS = {
+  [LAST_OF_0_6]: '0.6.0',
   [LAST_OF_0_5]: '0.5.0',
   [LAST_OF_0_4]: '0.4.1',
   [FIRST_OF_0_4]: '0.4.0',
@@ -49,7 +51,8 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 }
 
 test.each([
-  [LAST_OF_0_5, null],
+  [LAST_OF_0_6, null],
+  [LAST_OF_0_5, LAST_OF_0_6],
   [LAST_OF_0_4, LAST_OF_0_5],
   [FIRST_OF_0_4, LAST_OF_0_4],
   [LAST_OF_0_3, FIRST_OF_0_4],

@@ -668,7 +668,7 @@ spec:
                       format: date-time
                       type: string
                     gaps:
-                      description: The periods whose requests may be missing, because etcd-guard was down for minutes, an older version ran, or the API server did not call the webhook. If there are too many, the oldest are joined.
+                      description: The periods whose requests may be missing, because etcd-guard was down for minutes, a version before 0.6.0 ran, or the webhook was not registered for the namespace. A webhook that the API server can't reach causes no gap. If there are too many gaps, the oldest are joined.
                       items:
                         properties:
                           endTime:
@@ -698,7 +698,7 @@ spec:
                       items:
                         properties:
                           count:
-                            description: The number of incidents. A request is a retry, and is not counted, if it follows one for the same uid within an hour.
+                            description: The number of incidents. A request is a retry, and is not counted, if it follows one for the same uid within an hour, or within a minute for a StatefulSet.
                             format: int64
                             minimum: 0
                             type: integer
@@ -718,6 +718,44 @@ spec:
                             description: When the last request was made. Retries update this time once a minute.
                             format: date-time
                             type: string
+                          operations:
+                            description: Divides count by operation, and names the callers. Version 0.6.0 adds only to count, so the sum can be lower.
+                            items:
+                              properties:
+                                callers:
+                                  description: The first eight distinct users who made such a request.
+                                  items:
+                                    maxLength: 253
+                                    type: string
+                                  maxItems: 8
+                                  type: array
+                                count:
+                                  description: The number of incidents that began with this operation. It is 0 if each request followed one of another operation for the same uid.
+                                  format: int64
+                                  minimum: 0
+                                  type: integer
+                                hasMoreCallers:
+                                  description: True if there were more users than callers can hold.
+                                  type: boolean
+                                lastObject:
+                                  description: The name of the last request's object, if that is known.
+                                  maxLength: 253
+                                  type: string
+                                lastTime:
+                                  description: When the last request was made, if that is known.
+                                  format: date-time
+                                  type: string
+                                operation:
+                                  description: Eviction, Deletion or Update. Unknown for the requests that were recorded by version 0.6.0, or with its CRD.
+                                  maxLength: 253
+                                  type: string
+                              required:
+                                - callers
+                                - count
+                                - operation
+                              type: object
+                            maxItems: 4
+                            type: array
                           reason:
                             description: The reason of the denial. etcd-guard explain REASON describes it.
                             maxLength: 253
@@ -771,6 +809,44 @@ spec:
                           description: When the last request was made. Retries update this time once a minute.
                           format: date-time
                           type: string
+                        operations:
+                          description: Divides count by operation, and names the callers. Version 0.6.0 adds only to count, so the sum can be lower.
+                          items:
+                            properties:
+                              callers:
+                                description: The first eight distinct users who made such a request.
+                                items:
+                                  maxLength: 253
+                                  type: string
+                                maxItems: 8
+                                type: array
+                              count:
+                                description: The number of incidents that began with this operation. It is 0 if each request followed one of another operation for the same uid.
+                                format: int64
+                                minimum: 0
+                                type: integer
+                              hasMoreCallers:
+                                description: True if there were more users than callers can hold.
+                                type: boolean
+                              lastObject:
+                                description: The name of the last request's object, if that is known.
+                                maxLength: 253
+                                type: string
+                              lastTime:
+                                description: When the last request was made, if that is known.
+                                format: date-time
+                                type: string
+                              operation:
+                                description: Eviction, Deletion or Update. Unknown for the requests that were recorded by version 0.6.0, or with its CRD.
+                                maxLength: 253
+                                type: string
+                            required:
+                              - callers
+                              - count
+                              - operation
+                            type: object
+                          maxItems: 4
+                          type: array
                         recentObjects:
                           description: The latest objects, by which retries are recognized.
                           items:

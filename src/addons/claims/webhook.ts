@@ -141,5 +141,5 @@ async function reserveClaim(
 
 function toObjectRequest(request: ClaimRequest): ObjectRequest {
   const object = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', uid: request.claimUid } as const;
-  return { ...request, verb: 'Delete', object, logFields: { claim: request.name } };
+  return { ...request, verb: 'Delete', operation: 'Deletion', object, logFields: { claim: request.name } };
 }

@@ -319,6 +319,7 @@ function toObjectRequest(request: ShrinkRequest): ObjectRequest {
   return {
     ...request,
     verb: { scale: change, delete: 'Delete', recreate: 'Recreation of the pods' }[operation],
+    operation: operation === 'delete' ? 'Deletion' : 'Update',
     object: { apiVersion: 'apps/v1', kind: 'StatefulSet', uid: objectUid },
     logFields: { operation, statefulSet: name, replicas: { from, to } },
     metricLabels: { operation },

@@ -1,7 +1,8 @@
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
-import { parseTrialRecord, type TrialRecord, type TrialTally } from '../../kubernetes/guards/trial-record.ts';
+import { parseTrialRecord, type OperationTally, type TrialRecord } from '../../kubernetes/guards/trial-record.ts';
 import { getMaxSilenceMs } from '../../status/intervals.ts';
 import type { StoredObject } from '../../status/observation.ts';
+import { listOperations, UNKNOWN_OPERATION } from '../../status/trial/operations.ts';
 import { isInterrupted } from '../../status/trial/period.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { formatTable, wrapParagraph, type Column } from '../table.ts';
@@ -18,7 +19,7 @@ export interface TrialReport {
 }
 
 const NOTE =
-  "A deleted etcd cluster is not in this report, because its record is deleted with its EtcdGuard. Also missing are the admission policies' warnings, locks, and requests while etcd-guard was down (docs/audit-mode.md).";
+  "A deleted etcd cluster is not in this report, because its record is deleted with its EtcdGuard. Also missing are the admission policies' warnings, locks, and requests while etcd-guard was down. If the API server can't reach the webhook, nothing is recorded and this report shows no interruption. So test the webhook with a dry run before you enforce (docs/audit-mode.md#switch-to-enforcing).";
 
 const NOT_RECORDED =
   'There is no record of this trial, so it is unknown what enforcing would have done. Recording needs etcd-guard and its CRD in version 0.6.0 or newer, and a namespace for which the webhook is called.';
@@ -71,36 +72,78 @@ function formatTime(time: string): string {
 
 const COLUMNS: readonly Column[] = [
   { title: 'ENFORCING WOULD' },
+  { title: 'REQUEST' },
   { title: 'COUNT' },
   { title: 'LAST TIME' },
   { title: 'LAST OBJECT', wraps: true },
-  { title: 'LAST CALLER', wraps: true },
+  { title: 'CALLERS', wraps: true },
 ];
 
-/** Formats the trial of each EtcdGuard that has one, followed by the note. Each text is a block of whole lines. */
+interface Row extends OperationTally {
+  readonly kind: string;
+  /** Null for a leadership transfer. */
+  readonly reason: string | null;
+}
+
+/** Each sentence is printed if it applies to a row. */
+const LEGEND: readonly { readonly appliesTo: (row: Row) => boolean; readonly text: string }[] = [
+  {
+    appliesTo: ({ reason, operation }) => reason !== null && operation === 'Eviction',
+    text: 'A drain retries a denied eviction, so it would have waited. Some tools, such as the descheduler, give up.',
+  },
+  {
+    appliesTo: ({ reason, operation }) => reason !== null && (operation === 'Deletion' || operation === 'Update'),
+    text: 'A denied deletion or update usually fails its command or job. The StatefulSet controller retries, so its requests need no action.',
+  },
+  {
+    appliesTo: ({ operation }) => operation === UNKNOWN_OPERATION,
+    text: 'An unknown request was recorded by version 0.6.0 or with its CRD, so callers may be missing from its row.',
+  },
+  {
+    appliesTo: ({ count }) => count === 0,
+    text: 'COUNT is 0 if each request followed one for the same object that another row has counted.',
+  },
+];
+
+/** Formats the trial of each EtcdGuard that has one, followed by the notes. Each text is a block of whole lines. */
 export function formatTrials(
   guards: readonly { readonly title: string; readonly item: { readonly trial?: TrialReport } }[],
   width = Infinity,
 ): readonly string[] {
   const formatParagraph = (text: string): string => `${wrapParagraph(toSingleLine(text), width).join('\n')}\n`;
-  const blocks = guards.flatMap(({ title, item: { trial } }) => {
+  const trials = guards.flatMap(({ title, item: { trial } }) => {
     if (trial === undefined) return [];
-    const rows = trial.record === null ? [] : listRows(trial.record);
-    const table = rows.length === 0 ? '' : formatTable(COLUMNS, rows, width);
-    return formatParagraph(`${title}: ${trial.message}`) + table;
+    return { heading: `${title}: ${trial.message}`, rows: trial.record === null ? [] : listRows(trial.record) };
   });
-  return blocks.length === 0 ? [] : [...blocks, formatParagraph(NOTE)];
+  if (trials.length === 0) return [];
+  const blocks = trials.map(({ heading, rows }) => {
+    return formatParagraph(heading) + (rows.length === 0 ? '' : formatTable(COLUMNS, rows.map(formatCells), width));
+  });
+  const legend = LEGEND.filter(({ appliesTo }) => trials.some(({ rows }) => rows.some(appliesTo)));
+  const legendBlocks = legend.length === 0 ? [] : [legend.map(({ text }) => formatParagraph(text)).join('')];
+  return [...blocks, ...legendBlocks, formatParagraph(NOTE)];
 }
 
-function listRows({ wouldDeny = [], wouldTransfer }: TrialRecord): readonly (readonly string[])[] {
-  return [
-    ...wouldDeny.map((denial) => toRow(`deny (${denial.reason})`, denial.kind, denial)),
-    ...(wouldTransfer === undefined ? [] : [toRow('transfer leadership', 'Pod', wouldTransfer)]),
-  ];
-}
-
-function toRow(action: string, kind: string, { count, lastTime, lastObject, lastCaller }: TrialTally): string[] {
-  return [action, `${count}`, formatTime(lastTime), `${kind.toLowerCase()}/${lastObject}`, lastCaller].map(
-    toSingleLine,
+function listRows({ wouldDeny = [], wouldTransfer }: TrialRecord): readonly Row[] {
+  const transfers = wouldTransfer === undefined ? [] : [{ ...wouldTransfer, kind: 'Pod', reason: null }];
+  return [...wouldDeny, ...transfers].flatMap((tally) =>
+    listOperations(tally).map((part) => ({ ...part, kind: tally.kind, reason: tally.reason })),
   );
+}
+
+function formatCells(row: Row): string[] {
+  const { kind, reason, operation, count, lastTime, lastObject, callers, hasMoreCallers } = row;
+  return [
+    reason === null ? 'transfer leadership' : `deny (${reason})`,
+    operation.toLowerCase(),
+    `${count}`,
+    lastTime === undefined ? '-' : formatTime(lastTime),
+    lastObject === undefined ? '-' : `${kind.toLowerCase()}/${lastObject}`,
+    [...callers.map(formatCaller), ...(hasMoreCallers === true ? ['and more'] : [])].join(', ') || '-',
+  ].map(toSingleLine);
+}
+
+/** Quotes a name that could be read as several callers, or as none. */
+function formatCaller(name: string): string {
+  return /^\w[^\s,"]*$/.test(name) ? name : JSON.stringify(toSingleLine(name));
 }

@@ -3,11 +3,27 @@ import { toRecord } from '../../text/json.ts';
 import { count, dateTime } from '../api/metav1.ts';
 
 /** The bounds on the size of `status.trial`. `denials` exceeds the number of kinds times their reasons. */
-export const TRIAL_LIMITS = { denials: 32, recentObjects: 16, gaps: 8, textLength: 253 } as const;
+export const TRIAL_LIMITS = {
+  denials: 32,
+  operations: 4,
+  callers: 8,
+  recentObjects: 16,
+  gaps: 8,
+  textLength: 253,
+} as const;
 
 // Only the CRD checks the bounds, and the objects are loose, so that a newer version's record stays readable and whole.
 
 const text = z.string().meta({ maxLength: TRIAL_LIMITS.textLength });
+
+const operationTally = z.looseObject({
+  operation: text,
+  count,
+  lastTime: dateTime.optional(),
+  lastObject: text.optional(),
+  callers: z.array(text).meta({ maxItems: TRIAL_LIMITS.callers }),
+  hasMoreCallers: z.boolean().optional(),
+});
 
 const tally = z.looseObject({
   count,
@@ -15,6 +31,7 @@ const tally = z.looseObject({
   lastObject: text,
   lastCaller: text,
   recentObjects: z.array(z.looseObject({ uid: text, time: dateTime })).meta({ maxItems: TRIAL_LIMITS.recentObjects }),
+  operations: z.array(operationTally).meta({ maxItems: TRIAL_LIMITS.operations }).optional(),
 });
 
 /** `status.trial`: what enforcing would have done while etcd-guard was in audit mode. The CRD describes the fields. */
@@ -37,6 +54,9 @@ export type TrialRecord = z.output<typeof trialSchema>;
 
 /** How often one thing would have happened, and the last request for which it would have. */
 export type TrialTally = z.output<typeof tally>;
+
+/** The part of a tally that has one operation, such as `Eviction`. */
+export type OperationTally = z.output<typeof operationTally>;
 
 /** Returns an EtcdGuard's `status.trial`, or null if it is absent or invalid. */
 export function parseTrialRecord(guard: unknown): TrialRecord | null {

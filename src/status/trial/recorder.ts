@@ -24,7 +24,7 @@ type GuardIdentity = Omit<ObjectReference, 'kind'>;
 /** The entries that have yet to be written to one EtcdGuard. */
 interface Backlog {
   readonly guard: GuardIdentity;
-  /** The latest entry for each object and outcome. */
+  /** The latest entry for each object, outcome, operation and caller. */
   readonly entries: Map<string, TrialEntry>;
   failedAttempts: number;
 }
@@ -35,7 +35,7 @@ const QUEUE_TIMING = { debounceMs: 200, concurrency: 4 };
 const WRITE_INTERVAL_MS = 2_000;
 const RETRY_MS = 100;
 const MAX_RETRY_MS = 30_000;
-/** Bounds the memory for an EtcdGuard whose record can't be written. Further objects are not counted. */
+/** Bounds the memory for an EtcdGuard whose record can't be written. Further entries are not counted. */
 const MAX_BACKLOG = 256;
 
 /**
@@ -72,7 +72,7 @@ export class TrialRecorder {
   #enqueue(guard: GuardIdentity, entry: TrialEntry): void {
     const key = `${toObjectKey(guard)}/${guard.uid}`;
     const backlog: Backlog = this.#backlogs.get(key) ?? { guard, entries: new Map(), failedAttempts: 0 };
-    const id = JSON.stringify([entry.kind, entry.uid, entry.outcome]);
+    const id = JSON.stringify([entry.kind, entry.uid, entry.outcome, entry.operation, entry.caller]);
     if (backlog.entries.size < MAX_BACKLOG || backlog.entries.has(id)) backlog.entries.set(id, entry);
     this.#backlogs.set(key, backlog);
     this.#queue.add(key);
@@ -134,9 +134,9 @@ export class TrialRecorder {
 
 const fit = (text: string): string => truncateLine(text, TRIAL_LIMITS.textLength);
 
-function toEntry({ kind, name, uid }: ObjectReference, { outcome, caller }: TrialIncident): TrialEntry {
+function toEntry({ kind, name, uid }: ObjectReference, { outcome, operation, caller }: TrialIncident): TrialEntry {
   // An eviction whose review failed has no UID.
-  return { outcome, kind, name: fit(name), uid: fit(uid || name), caller: fit(caller), atMs: Date.now() };
+  return { outcome, operation, kind, name: fit(name), uid: fit(uid || name), caller: fit(caller), atMs: Date.now() };
 }
 
 /** True if the EtcdGuard's status lists the pod, the claim, or a pod of the StatefulSet. */

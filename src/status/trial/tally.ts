@@ -1,21 +1,26 @@
 import { TRIAL_LIMITS, type TrialRecord, type TrialTally } from '../../kubernetes/guards/trial-record.ts';
 import type { TrialIncident } from '../../webhook/admission/trial-incident.ts';
+import { listOperations, mergeOperation } from './operations.ts';
 
 /** An incident as it is counted. Its texts fit into the record. */
-export interface TrialEntry extends Pick<TrialIncident, 'outcome' | 'caller'> {
+export interface TrialEntry extends Pick<TrialIncident, 'outcome' | 'operation' | 'caller'> {
   readonly kind: string;
   readonly name: string;
   readonly uid: string;
   readonly atMs: number;
 }
 
-/**
- * A request is a retry if its object had the same outcome within this time. Controllers back off for up to 1,000 s.
- * The UID alone won't do: a StatefulSet keeps its UID from one mistake to the next.
- */
-const RETRY_WINDOW_MS = 3_600_000;
-/** A blocked drain retries every 5 s, for hours. Its retries update the record only this often. */
-const RETRY_RESOLUTION_MS = 60_000;
+interface RetryTiming {
+  /** A request is a retry if its object had the same outcome within this time. */
+  readonly windowMs: number;
+  /** Retries update the record only this often. It must be well below the window, or they would be counted. */
+  readonly resolutionMs: number;
+}
+
+/** Controllers back off for up to 1,000 s, and a blocked drain retries every 5 s, for hours. */
+const RETRIES: RetryTiming = { windowMs: 3_600_000, resolutionMs: 60_000 };
+/** A StatefulSet keeps its UID from one mistake to the next. */
+const STATEFUL_SET_RETRIES: RetryTiming = { windowMs: 60_000, resolutionMs: 10_000 };
 
 /** Returns the record with the entry counted. Adding an entry again changes no count. */
 export function addEntry(record: TrialRecord, entry: TrialEntry): TrialRecord {
@@ -28,17 +33,39 @@ export function addEntry(record: TrialRecord, entry: TrialEntry): TrialRecord {
   return wouldDeny.length < TRIAL_LIMITS.denials ? { ...record, wouldDeny: [...wouldDeny, denial] } : record;
 }
 
-function addToTally(tally: TrialTally | undefined, { uid, name, caller, atMs }: TrialEntry): TrialTally {
+function addToTally(tally: TrialTally | undefined, entry: TrialEntry): TrialTally {
+  const total = addToTotal(tally, entry);
+  if (total === tally && !lacksCaller(tally, entry)) return tally;
+  const operations = mergeOperation(tally === undefined ? [] : listOperations(tally), {
+    operation: entry.operation,
+    count: total.count - (tally?.count ?? 0),
+    lastTime: new Date(entry.atMs).toISOString(),
+    lastObject: entry.name,
+    callers: [entry.caller],
+  });
+  return { ...total, operations };
+}
+
+/** False if there is no `operations` at all: an older CRD drops that field, so each retry would cause a write. */
+function lacksCaller({ operations }: TrialTally, { operation, caller }: TrialEntry): boolean {
+  if (operations === undefined) return false;
+  const { callers = [], hasMoreCallers = false } = operations.find((part) => part.operation === operation) ?? {};
+  return !hasMoreCallers && !callers.includes(caller);
+}
+
+/** Never reads `operations`, so that the total is the same with an older CRD. */
+function addToTotal(tally: TrialTally | undefined, { kind, uid, name, caller, atMs }: TrialEntry): TrialTally {
+  const { windowMs, resolutionMs } = kind === 'StatefulSet' ? STATEFUL_SET_RETRIES : RETRIES;
   const time = new Date(atMs).toISOString();
   const last = { lastTime: time, lastObject: name, lastCaller: caller };
   if (tally === undefined) return { count: 1, ...last, recentObjects: [{ uid, time }] };
   const previous = tally.recentObjects.find((object) => object.uid === uid);
   const sincePreviousMs = previous === undefined ? Infinity : atMs - Date.parse(previous.time);
-  if (sincePreviousMs <= 0 || (sincePreviousMs < RETRY_RESOLUTION_MS && caller === tally.lastCaller)) return tally;
+  if (sincePreviousMs <= 0 || (sincePreviousMs < resolutionMs && caller === tally.lastCaller)) return tally;
   const others = tally.recentObjects.filter((object) => object !== previous);
   return {
     ...tally,
-    count: tally.count + (sincePreviousMs < RETRY_WINDOW_MS ? 0 : 1),
+    count: tally.count + (sincePreviousMs < windowMs ? 0 : 1),
     // Another replica may have written a later request first.
     ...(atMs >= Date.parse(tally.lastTime) && last),
     recentObjects: [...others, { uid, time }].slice(-TRIAL_LIMITS.recentObjects),

@@ -6,7 +6,7 @@ import type { ObjectReference } from './guard-source.ts';
 import type { Mode } from './mode.ts';
 import { allowed, isReviewResponse, MAX_WARNING_UNITS, type Reply, type ReviewResponse } from './response.ts';
 import type { ReviewHandler } from './review-handler.ts';
-import type { RecordIncident } from './trial-incident.ts';
+import type { RecordIncident, TrialOperation } from './trial-incident.ts';
 
 // In audit mode each webhook reaches the same verdict as when enforcing. `allowEverything` then converts a denial into
 // a warning, and the webhook reports it with `reportAuditedDenial` instead of as a denial.
@@ -22,6 +22,8 @@ export interface AuditedDenial {
   readonly message: string;
   /** For example `Delete of etcd-0 by alice`. */
   readonly description: string;
+  /** Absent for a lock's denial, which the record of the trial omits. */
+  readonly operation?: TrialOperation;
   /** The user name of the caller. */
   readonly caller: string;
   readonly involvedObjects: readonly ObjectReference[];
@@ -46,10 +48,12 @@ export function isAudited(decision: 'allow' | 'deny', mode: Mode | undefined): b
 
 /** Counts the request, adds it to the trial's record and records its Event, unless it is a dry run. */
 export function reportAuditedDenial(denial: AuditedDenial, { metrics, recordEvent, recordIncident }: AuditSinks): void {
-  const { kind, namespace, guard, reason, message, description, caller, involvedObjects, dryRun } = denial;
+  const { kind, namespace, guard, reason, message, description, operation, caller, involvedObjects, dryRun } = denial;
   if (dryRun) return;
   metrics.recordAuditedDenial({ kind, reason, namespace, guard: guard ?? '' });
-  recordIncident?.({ outcome: { kind: 'denial', reason }, involvedObjects, caller, dryRun });
+  if (operation !== undefined) {
+    recordIncident?.({ outcome: { kind: 'denial', reason }, operation, involvedObjects, caller, dryRun });
+  }
   recordEvent({
     involvedObjects,
     type: 'Warning',

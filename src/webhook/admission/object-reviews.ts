@@ -14,11 +14,13 @@ import type { GuardedRequest } from './request.ts';
 import { type ObjectReference, type GuardedCluster, toGuardReference } from './guard-source.ts';
 import { type NewEvent, formatUserName, OUTCOMES } from './events.ts';
 import { type ReviewId, type ReviewResponse, allowed, denied } from './response.ts';
+import type { TrialOperation } from './trial-incident.ts';
 
 /** A request for a PersistentVolumeClaim or a StatefulSet, with what logs, metrics and Events need to describe it. */
 export interface ObjectRequest extends Pick<GuardedRequest, 'uid' | 'namespace' | 'name' | 'user' | 'dryRun'> {
   /** The action as Event messages name it, for example `Delete`. */
   readonly verb: string;
+  readonly operation: TrialOperation;
   readonly object: Omit<ObjectReference, 'namespace' | 'name'> & { readonly kind: AuditedKind };
   /** Additional fields for the log line. */
   readonly logFields: Json;
@@ -99,6 +101,7 @@ function toAuditedDenial(
     reason,
     message,
     description: describeRequest(request),
+    operation: request.operation,
     caller: request.user.name,
     involvedObjects: listInvolvedObjects(request, clusters),
     dryRun: request.dryRun,

@@ -26,7 +26,7 @@ import {
 import { reviewPodRequest, type PodReviewContext, type ReviewResult } from './review.ts';
 import { createReviewHandler, type ReceivedReview, type ReviewHandler } from './review-handler.ts';
 import { parsePodRequest, type GuardedRequest } from './request.ts';
-import type { RecordIncident } from './trial-incident.ts';
+import type { RecordIncident, TrialOperation } from './trial-incident.ts';
 
 /** The dependencies of the pod webhook. */
 export interface PodHandlerContext extends PodReviewContext {
@@ -173,11 +173,13 @@ function reportDecision(
 }
 
 function reportSkippedTransfer(
-  { user, dryRun }: GuardedRequest,
+  request: GuardedRequest,
   { involvedObjects }: ReviewResult,
   { recordIncident }: PodHandlerContext,
 ): void {
-  recordIncident?.({ outcome: { kind: 'transfer' }, involvedObjects, caller: user.name, dryRun });
+  const { user, dryRun } = request;
+  const operation = getTrialOperation(request);
+  recordIncident?.({ outcome: { kind: 'transfer' }, operation, involvedObjects, caller: user.name, dryRun });
 }
 
 function reportAudited(
@@ -187,7 +189,17 @@ function reportAudited(
 ): void {
   const { namespace, user, dryRun } = request;
   const description = describeRequest(request);
-  reportAuditedDenial({ ...denial, kind: 'Pod', namespace, description, caller: user.name, dryRun }, context);
+  const operation = getTrialOperation(request);
+  reportAuditedDenial(
+    { ...denial, kind: 'Pod', namespace, description, operation, caller: user.name, dryRun },
+    context,
+  );
+}
+
+/** An update that restarts or terminates etcd is reviewed as an eviction, but no drain retries it. */
+function getTrialOperation({ operation, restart, activeDeadlineAtMs }: GuardedRequest): TrialOperation {
+  if (operation === 'delete') return 'Deletion';
+  return restart === true || activeDeadlineAtMs !== undefined ? 'Update' : 'Eviction';
 }
 
 /** Runs a callback that logs or records Events, and catches its errors so that they can't change the response. */

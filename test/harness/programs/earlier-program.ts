@@ -36,6 +36,9 @@ export const LAST_OF_0_4 = 'a20b71ef04bbce9d6bcfb0713c64ced8e3530b3d';
 /** The release 0.5.0, whose audit mode keeps no record of a trial. */
 export const LAST_OF_0_5 = 'a1b2a0647b2e69ab6d9cb86b3a4fb32b8b623449';
 
+/** The release 0.6.0, whose record of a trial has only totals and last callers. */
+export const LAST_OF_0_6 = '23becc195e51d16bc75a925b4957b9fd71b834fd';
+
 /** The latest release, 0.6.0. scripts/e2e-release.sh reads this line, and upgrades from it. */
 export const LATEST_RELEASE = '23becc195e51d16bc75a925b4957b9fd71b834fd';
 

@@ -122,6 +122,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/resize.test.ts': ETCD,
   'test/integration/restore-steps.test.ts': [...ETCD, 'newer etcd', 'busybox'],
   'test/integration/rollback-page.test.ts': ['history'],
+  'test/integration/trial-versions.test.ts': ['history'],
   'test/integration/scrape-job.test.ts': ['current kubectl', 'helm', 'prometheus'],
   'test/integration/serve.test.ts': [...ETCD, 'promtool'],
   'test/integration/status-page.test.ts': [...ETCD, 'chromium'],

@@ -71,6 +71,11 @@ async function disruptInAuditMode(stage: Stage): Promise<void> {
   await rollOutEtcd(stage);
   assert.deepEqual(listReplicas(), replicas, 'a replica was replaced, and its counters are lost');
   assert.deepEqual(await countTransfers(stage), { counted: 0, events: 0 }, 'etcd-guard transferred leadership');
+  await waitUntil("the trial has the drain's eviction and the rollout's deletion apart", async () => {
+    const path = 'jsonpath={.items[*].status.trial..operation}';
+    const operations = (await kubectl('get', 'etcdguards', '-n', etcd.namespace, '-o', path)).split(' ');
+    return operations.includes('Eviction') && operations.includes('Deletion');
+  });
 }
 
 export const AUDIT: Scenario = {

@@ -24,7 +24,8 @@ function runStatus(output: 'table' | 'json'): Promise<string> {
 async function expectReport({ etcd }: Stage, state: TrialReport['state']): Promise<void> {
   const text = await runStatus('table');
   assert.match(text, new RegExp(`^${etcd.namespace}/etcd: The trial .*recorded 2 would-be denials and \\d`, 'm'));
-  assert.match(text, /^transfer leadership .* pod\/etcd-\d +\S+:statefulset-controller$/m);
+  assert.match(text, /^transfer leadership +deletion .* pod\/etcd-\d +\S+:statefulset-controller$/m);
+  assert.match(text, /^deny \(LeaderProtected\) +deletion +2 /m);
   const { items }: StatusOutput = JSON.parse(await runStatus('json'));
   const trial = items.find(({ metadata }) => metadata.namespace === etcd.namespace)?.trial;
   const denials = trial?.record?.wouldDeny?.map(({ kind, reason, count }) => ({ kind, reason, count }));

@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { getRawLedger } from '../../../src/kubernetes/guards/guard-resource.ts';
 import { TRIAL_LIMITS } from '../../../src/kubernetes/guards/trial-record.ts';
+import { toRecord } from '../../../src/text/json.ts';
 import { sleep } from '../../../src/webhook/admission/deadline.ts';
 import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
 import { World } from '../../faults/world.ts';
@@ -27,6 +28,8 @@ beforeEach(async () => {
 
 const countWrites = () => world.api.calls.filter(({ verb }) => verb === 'replace').length;
 const readDenials = () => readTrial(world)?.wouldDeny;
+const by = (username: string) => ({ userInfo: { username } });
+const readOperations = () => readDenials()?.[0]?.operations;
 const UNAVAILABLE = new ApiError('refused', 'answered 503');
 
 describe('what is recorded', () => {
@@ -85,7 +88,99 @@ describe('what is recorded', () => {
   });
 });
 
+describe('operations and callers', () => {
+  test('a later eviction does not hide a deletion with the same reason', async () => {
+    replica.recordDenial('an earlier etcd-0', 'LeaderProtected', 'job');
+    await advance(5_000);
+    world.reserve('etcd-1');
+    await replica.evict('etcd-0', by('drain'));
+    await advance(5_000);
+    expect(readDenials()).toMatchObject([{ reason: 'LeaderProtected', count: 2, lastCaller: 'drain' }]);
+    expect(readOperations()).toMatchObject([
+      { operation: 'Deletion', count: 1, callers: ['job'] },
+      { operation: 'Eviction', count: 1, callers: ['drain'] },
+    ]);
+  });
+
+  test.each([0, 5_000])('all requests for one pod, %i ms apart, are one incident with all callers', async (pauseMs) => {
+    world.reserve('etcd-1');
+    for (const [request, caller] of [
+      [replica.evict, 'alice'],
+      [replica.evict, 'bob'],
+      [replica.deletePod, 'bob'],
+    ] as const) {
+      await request('etcd-0', by(caller));
+      await advance(pauseMs);
+    }
+    await advance(5_000);
+    expect(readDenials()).toMatchObject([{ count: 1 }]);
+    expect(readOperations()).toMatchObject([
+      { operation: 'Eviction', count: 1, callers: ['alice', 'bob'] },
+      { operation: 'Deletion', count: 0, callers: ['bob'] },
+    ]);
+  });
+
+  test.each([
+    ['a deadline', { activeDeadlineSeconds: 1 }],
+    ['a new image', { containers: [{ name: 'etcd', image: 'etcd:other', command: ['etcd'] }] }],
+  ])('%s for a running pod is an update, and not an eviction', async (_, change) => {
+    world.reserve('etcd-1');
+    const pod = world.api.at('Pod', 'etcd-2');
+    const spec = { ...toRecord(pod['spec']), containers: [{ name: 'etcd', image: 'etcd:old', command: ['etcd'] }] };
+    const [oldObject, object] = [
+      { ...pod, spec },
+      { ...pod, spec: { ...spec, ...change } },
+    ];
+    await replica.deletePod('etcd-2', { operation: 'UPDATE', name: 'etcd-2', oldObject, object });
+    await advance(1_000);
+    expect(readOperations()).toMatchObject([{ operation: 'Update', count: 1 }]);
+  });
+
+  test('a transfer has its operation and its callers too', async () => {
+    for (const caller of ['alice', 'bob']) await replica.evict('etcd-0', by(caller));
+    await advance(1_000);
+    const operations = [{ operation: 'Eviction', count: 1, callers: ['alice', 'bob'] }];
+    expect(readTrial(world)?.wouldTransfer).toMatchObject({ operations });
+  });
+
+  test('the first eight callers are kept, and only a ninth is marked', async () => {
+    const callers = Array.from({ length: 8 }, (_, index) => `user-${index}`);
+    for (const caller of [...callers, ...callers]) {
+      replica.recordDenial('a', 'QuorumAtRisk', caller);
+      await advance(5_000);
+    }
+    expect(readOperations()?.[0]).not.toHaveProperty('hasMoreCallers');
+    for (const _ of ['request', 'retry']) {
+      replica.recordDenial('a', 'QuorumAtRisk', 'ninth');
+      await advance(5_000);
+    }
+    expect(readOperations()).toMatchObject([{ callers, hasMoreCallers: true }]);
+    expect(countWrites()).toBe(17);
+  });
+});
+
 describe('counts and writes', () => {
+  test('scale-downs by two users, half an hour apart, count twice', async () => {
+    for (const caller of ['alice', 'bob']) {
+      replica.recordScaleDown(caller);
+      await advance(1_800_000);
+    }
+    expect(readDenials()).toMatchObject([{ count: 2, operations: [{ count: 2, callers: ['alice', 'bob'] }] }]);
+  });
+
+  test.each([
+    [3_000, 1],
+    [45_000, 1],
+    [59_000, 1],
+    [60_000, 30],
+  ])('thirty scale-downs that are %i ms apart count as %i', async (pauseMs, count) => {
+    for (let request = 0; request < 30; request += 1) {
+      replica.recordScaleDown('alice');
+      await advance(pauseMs);
+    }
+    expect(readDenials()).toMatchObject([{ count }]);
+  });
+
   test('two hours of retries at two replicas are one incident for each pod, and a write a minute', async () => {
     const replicas = [replica, startReplica(world)];
     for (let retry = 0; retry < 720; retry += 1) {
@@ -121,6 +216,7 @@ describe('counts and writes', () => {
     await advance(60_000);
     expect(readDenials()).toHaveLength(TRIAL_LIMITS.denials);
     expect(readDenials()?.[0]?.lastCaller).toMatch(/^[[2J ]{252}…$/);
+    expect(readDenials()?.[0]?.operations?.[0]?.callers).toEqual([readDenials()?.[0]?.lastCaller]);
   });
 
   test('an earlier request that is written later is not the last one', async () => {

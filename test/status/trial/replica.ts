@@ -57,7 +57,19 @@ export function startReplica({ api, reader }: World, mode: Mode = 'audit') {
     /** Records a would-be denial for an incarnation of etcd-0, without a review. */
     recordDenial(uid: string, reason = 'QuorumAtRisk', caller = 'jane'): void {
       const involvedObjects = [{ kind: 'Pod', namespace: 'default', name: 'etcd-0', uid }];
-      recordIncident({ outcome: { kind: 'denial', reason }, involvedObjects, caller, dryRun: false });
+      recordIncident({
+        outcome: { kind: 'denial', reason },
+        operation: 'Deletion',
+        involvedObjects,
+        caller,
+        dryRun: false,
+      });
+    },
+    /** Records a would-be denial of a scale-down, without a review. */
+    recordScaleDown(caller: string): void {
+      const involvedObjects = [{ kind: 'StatefulSet', namespace: 'default', name: 'etcd', uid: 'uid-of-etcd' }];
+      const outcome = { kind: 'denial', reason: 'QuorumAtRisk' } as const;
+      recordIncident({ outcome, operation: 'Update', involvedObjects, caller, dryRun: false });
     },
   };
 }
