@@ -1,7 +1,7 @@
 import type { ContainerStatus, PodStatus } from '../../objects/pod.ts';
 import { listContainerStatuses } from '../../pods/containers.ts';
 import type { ContainerSnapshot } from '../../pods/pod.ts';
-import type { PodCause } from '../../decision/cause.ts';
+import type { Cause, PodCause } from '../../decision/cause.ts';
 import type { EtcdCluster } from '../../etcd/types.ts';
 
 /** After this long, or this many restarts, a member is unlikely to recover by itself. */
@@ -89,9 +89,16 @@ function getReason({ reason = '' }: { readonly reason?: string } = {}): string |
   return /^[A-Za-z]{1,64}$/.test(reason) ? reason : null;
 }
 
+/** How a TCP proxy fails while its member is down. It looks the same as a member with other TLS settings. */
+const CLOSED_CAUSES: ReadonlySet<Cause['kind']> = new Set([
+  'ClosedAtOnce',
+  'ClosedInHandshake',
+  'ClosedAfterHandshake',
+]);
+
 /**
- * Wraps an etcd cluster. If a member is silent and its pod has an entry in `explanations`, `ask` reports that
- * explanation as the cause.
+ * Wraps an etcd cluster. If a member is silent or its connection is closed, and its pod has an entry in `explanations`,
+ * `ask` reports that explanation as the cause.
  */
 export function withStoppedMemberExplanations(
   etcd: EtcdCluster,
@@ -105,6 +112,9 @@ export function withStoppedMemberExplanations(
         const answer = answers.get(pod);
         if (answer?.kind === 'silent') {
           answers.set(pod, { ...answer, isStopped: true, cause });
+        } else if (answer?.kind === 'error' && CLOSED_CAUSES.has(answer.cause.kind)) {
+          // It stays an error, because silence could allow a deletion, and the pod's status may be out of date.
+          answers.set(pod, { ...answer, cause });
         }
       }
       return answers;

@@ -109,6 +109,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/etcd-login.test.ts': ETCD,
   'test/integration/etcd-members.test.ts': ETCD,
   'test/integration/etcd-tls.test.ts': ETCD,
+  'test/integration/tcp-proxy.test.ts': ETCD,
   'test/integration/etcd-tokens.test.ts': [...ETCD, 'login etcd'],
   'test/integration/etcd-unreachable.test.ts': ETCD,
   'test/integration/etcd-upgrade.test.ts': [...ETCD, 'newer etcd'],

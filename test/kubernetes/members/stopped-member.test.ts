@@ -6,6 +6,7 @@ import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { parsePod } from '../../../src/objects/pod.ts';
+import type { Cause } from '../../../src/decision/cause.ts';
 import { describeCause } from '../../../src/decision/messages/causes.ts';
 
 const NOW_MS = Date.parse('2026-03-04T05:10:00Z');
@@ -143,3 +144,29 @@ test('adds its explanation only to a member that is silent', async () => {
   expect(answers.get('etcd-2')).toMatchObject({ kind: 'status' });
   expect(withStoppedMemberExplanations(etcd, new Map())).toBe(etcd);
 });
+
+test.each<[Cause, boolean]>([
+  [{ kind: 'ClosedAtOnce' }, true],
+  [{ kind: 'ClosedInHandshake' }, true],
+  [{ kind: 'ClosedAfterHandshake' }, true],
+  [{ kind: 'TlsError', text: 'unknown ca' }, false],
+  [{ kind: 'CertificateRejected', text: 'certificate expired' }, false],
+  [{ kind: 'NotTls' }, false],
+  [{ kind: 'LoginRejected', text: 'authentication failed' }, false],
+])(
+  'the error %j of a stopped member stays an error, and gets the cause from its pod: %s',
+  async (cause, isExplained) => {
+    const answer = { kind: 'error', cause } as const;
+    const answers = new Map([
+      ['stopped', answer],
+      ['running', answer],
+    ]);
+    const etcd = Object.assign(new FakeEtcd([]), { ask: () => Promise.resolve(answers) });
+    const stopped = { kind: 'ContainerWaiting', reason: 'CrashLoopBackOff' } as const;
+    const explained = await withStoppedMemberExplanations(etcd, new Map([['stopped', stopped]])).ask([], 1_000);
+    expect(Object.fromEntries(explained)).toEqual({
+      stopped: { kind: 'error', cause: isExplained ? stopped : cause },
+      running: answer,
+    });
+  },
+);
