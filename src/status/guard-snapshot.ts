@@ -18,7 +18,7 @@ import { buildDeletionProtectedCondition } from './deletion-protection.ts';
 import { buildInForceCondition } from './in-force.ts';
 import type { GuardSnapshot } from './observation.ts';
 import type { Placement } from './placement.ts';
-import { readUnknownDirectoryNote } from './unknown-directory.ts';
+import { readDirectoryNotes } from './directory-notes.ts';
 import type { RoundResult } from './cluster-status.ts';
 import { buildAcceptedCondition, type GuardWithContext } from './accepted-condition.ts';
 
@@ -35,7 +35,7 @@ export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
     protectionGap,
     accepted: buildAcceptedCondition(resolved),
     buildStatus: (roundResult, now) => buildGuardStatus(resolved, roundResult, now),
-    readUnknownDirectoryNote: () => readUnknownDirectoryNote(snapshot),
+    readDirectoryNotes: () => readDirectoryNotes(snapshot),
   };
 }
 

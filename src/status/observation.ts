@@ -41,8 +41,8 @@ export interface GuardSnapshot {
   readonly accepted: AcceptedCondition;
   /** Builds the status from etcd's answers (null if etcd was not asked). `now` is RFC 3339. */
   readonly buildStatus: (roundResult: RoundResult | null, now: string) => ClusterStatus;
-  /** Reads whether an unknown data directory would block a recovery. Absent for guards from files. */
-  readonly readUnknownDirectoryNote?: () => Promise<string | null>;
+  /** Reads whether a data directory would block a recovery. Absent for guards from files. */
+  readonly readDirectoryNotes?: () => Promise<readonly string[]>;
 }
 
 /** The verdict that deleting or evicting a pod would get. */
@@ -68,10 +68,7 @@ export interface PodVerdict extends BriefVerdict {
 }
 
 /** A guard and its cluster at one moment. The CLI and the status page are rendered from this. */
-export interface Observation extends Omit<
-  GuardSnapshot,
-  'cluster' | 'pods' | 'buildStatus' | 'readUnknownDirectoryNote'
-> {
+export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'buildStatus' | 'readDirectoryNotes'> {
   readonly guard: Guard;
   /** Why etcd-guard could not query the members, or null if it did. */
   readonly failure: string | null;
@@ -89,7 +86,7 @@ export interface Observation extends Omit<
  * waited for it.
  */
 export async function observe(snapshot: GuardSnapshot, dryRunOptions: DryRunOptions): Promise<Observation> {
-  const { cluster, buildStatus, pods: selectedPods, readUnknownDirectoryNote: _, ...rest } = snapshot;
+  const { cluster, buildStatus, pods: selectedPods, readDirectoryNotes: _, ...rest } = snapshot;
   const [roundResult, pods] = await Promise.all([
     cluster.failure === undefined ? askMembers(cluster, dryRunOptions.timeoutMs) : null,
     Promise.all(selectedPods.map((pod) => dryRunVerdicts(pod, snapshot, dryRunOptions))),

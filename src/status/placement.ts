@@ -48,7 +48,7 @@ interface NodeSummary {
 }
 
 /** Returns the sentence about members whose data goes with their pods, or null if none is known. */
-export function describeEphemeralData({ pods }: Placement, voters: number): string | null {
+export function describeEphemeralData({ pods }: Pick<Placement, 'pods'>, voters: number): string | null {
   const ephemeral = pods.filter(({ pod, port }) => isDataCertainlyEphemeral(pod, port));
   const names = ephemeral.map(({ pod }) => pod.name);
   if (names.length === 0) return voters === 1 && pods[0] ? describeDataLeftBehind(pods[0]) : null;

@@ -6,7 +6,7 @@ import { toSentence } from '../../text/sentence.ts';
 
 /** Returns notes on what keeps etcd from recovering or, while etcd is healthy, on what would. */
 export async function readRecoveryNotes(
-  { cluster, readUnknownDirectoryNote }: GuardSnapshot,
+  { cluster, readDirectoryNotes }: GuardSnapshot,
   { conditions = [] }: DisplayedStatus,
 ): Promise<readonly string[]> {
   if (conditions.some(({ reason }) => reason === 'NoAgreedMemberList')) {
@@ -14,8 +14,7 @@ export async function readRecoveryNotes(
     const missingPods = describeMissingPods(sets, cluster.pods);
     return missingPods === null ? [] : [toSentence(missingPods)];
   }
-  // This note's advice starts a rollout.
+  // The advice of these notes starts a rollout.
   const isHealthy = conditions.some(({ type, status }) => type === 'Healthy' && status === 'True');
-  const note = isHealthy ? await readUnknownDirectoryNote?.() : null;
-  return note ? [note] : [];
+  return isHealthy && readDirectoryNotes ? readDirectoryNotes() : [];
 }

@@ -99,8 +99,8 @@ function namesEphemeralDirectory({ etcd, mounts }: ContainerSnapshot): boolean {
   });
 }
 
-/** The container that declares the port may be only a proxy, while etcd runs in another one. */
-function listEtcdAndLookAlikes(pod: PodSnapshot, memberPort: number): readonly ContainerSnapshot[] {
+/** Returns the containers that may run etcd. The one that declares the port may be only a proxy. */
+export function listEtcdAndLookAlikes(pod: PodSnapshot, memberPort: number): readonly ContainerSnapshot[] {
   return [...getEtcdContainers(pod, memberPort), ...pod.containers.filter(({ looksLikeEtcd }) => looksLikeEtcd)];
 }
 

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { readStatusReport } from '../../../src/cli/status/read-report.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
+import { parsePod } from '../../../src/objects/pod.ts';
 import { buildGuardSnapshot } from '../../../src/status/guard-snapshot.ts';
 import {
   getTarget,
@@ -46,14 +47,69 @@ async function isRecoveryBlocked(it: Installation): Promise<boolean> {
   return reports.some(({ item }) => item.pods.find(({ pod }) => pod === getTarget(it))?.decision === 'deny');
 }
 
+const mountTmpReadOnly: Step = (world) => {
+  const containers = (parsePod(world.api.at('Pod', 'etcd-2')).spec?.containers ?? []).map((container) => ({
+    ...container,
+    volumeMounts: container.volumeMounts?.map((mount) => ({ ...mount, readOnly: mount.name === 'tmp' })),
+  }));
+  edit('Pod', 'etcd-2', { spec: { containers } })(world);
+};
+
+async function readConfigMapNote(traits: Partial<Installation>) {
+  const { notes } = await readReport([install({ ...traits, accident: 'sidecarsCrash' }), startAll]);
+  return notes.find((note) => note.includes('According to a ConfigMap'));
+}
+
+describe('the note on a directory that a ConfigMap names', () => {
+  describe.each(['envFrom', 'prefix', 'keyRef', 'file', 'scriptFile'] as const)('by %s', (source) => {
+    test.each<[string, Partial<Installation>]>([
+      ['--data-dir', { data: 'emptyDir', spare: true }],
+      ['--data-dir', { data: 'container', spare: true }],
+      ['--wal-dir', { walOnEmptyDir: true }],
+    ])('says that %s misses the PVC with %j', async (flag, traits) => {
+      expect(await readConfigMapNote({ ...traits, source })).toMatch(`${flag} misses the mounted PVC. Save a snapshot`);
+    });
+  });
+
+  test('is left to the condition if the pod itself shows the directory', async () => {
+    expect(await readConfigMapNote({ data: 'emptyDir', spare: true })).toBeUndefined();
+  });
+
+  test('is never shown for data that outlives the pod', async () => {
+    const samples = fc.sample(installations, { numRuns: 100, unbiased: true });
+    for (const it of samples.map((one) => ({ ...one, size: 3 as const })).filter(outlivesPod)) {
+      expect({ ...it, note: await readConfigMapNote(it) }).toEqual({ ...it, note: undefined });
+    }
+  }, 120_000);
+});
+
 describe('the note on an unknown data directory', () => {
   const HIDDEN = { source: 'secret', tmp: true } as const;
 
-  test('advises a literal, has no path or command, and changes no condition', async () => {
+  test('advises a literal, suggests no directory or command, and changes no condition', async () => {
     const { note, status } = await readDirectoryNote(HIDDEN);
     expect(note).toMatch(/of etcd-0, etcd-1, etcd-2\..* already uses as a literal in the pod/);
-    expect(note).not.toMatch(/\/|kubectl|config file/);
+    expect(note).not.toMatch(/\/data|kubectl|config file/);
     expect(status.reason).toBeNull();
+  });
+
+  test.each(['secret', 'secretFile'] as const)(
+    'first names a mount that may be made read-only (%s)',
+    async (source) => {
+      const { note } = await readDirectoryNote({ ...HIDDEN, source });
+      expect(note).toMatch(/mount \/tmp in container etcd .* If .* readOnly: true .* Otherwise write the directory/);
+      for (const accident of ['crash', 'lostNode'] as const) {
+        const { item } = await readReport([install({ ...HIDDEN, source, accident }), mountTmpReadOnly]);
+        expect(item.pods.find(({ pod }) => pod === 'etcd-2')).toMatchObject({ decision: 'allow' });
+      }
+    },
+  );
+
+  test.each<[string, Partial<Installation>]>([
+    ['etcd has no PVC', { data: 'nfs' }],
+    ['a sidecar without a PVC may run etcd too', { proxy: 'container', portOn: null }],
+  ])('names no mount if %s, so that readOnly would not be enough', async (_, traits) => {
+    expect((await readDirectoryNote({ ...HIDDEN, ...traits })).note).toMatch(/when enforcing\. To prevent that, write/);
   });
 
   test('says that a config file would overrule the literal', async () => {
