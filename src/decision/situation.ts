@@ -152,6 +152,8 @@ export interface TargetFacts {
   readonly data: DataRetention;
   /** True if etcd's container is down and mounts a PVC, and each of its writable mounts outlives the pod. */
   readonly keepsMounts?: boolean;
+  /** On a lost node, what `keepsMounts` will be once that node is declared out of service. Used only in messages. */
+  readonly keepsMountsOnceOff?: boolean;
   /**
    * True if each container that may run etcd has writable mounts, and all of them are PVCs that outlive the pod.
    * Checked only on a lost node, if the data's location is unknown.

@@ -1,5 +1,5 @@
 import type { Container, Pod, Volume } from '../objects/pod.ts';
-import { getOwn } from '../text/json.ts';
+import { getField, getOwn } from '../text/json.ts';
 
 /** A pod's volume, and what happens to the data on it. */
 interface VolumeSnapshot {
@@ -43,13 +43,24 @@ const EPHEMERAL_TYPES: Readonly<Record<string, string>> = {
 
 const READ_ONLY_TYPES = ['configMap', 'secret', 'projected', 'downwardAPI', 'image'];
 
+/** The volume types that have a field `readOnly` of their own. */
+const TYPES_WITH_READ_ONLY =
+  `csi persistentVolumeClaim nfs iscsi awsElasticBlockStore azureDisk azureFile cephfs cinder fc
+  flexVolume gcePersistentDisk glusterfs portworxVolume quobyte rbd scaleIO storageos`.split(/\s+/);
+
 /** Returns the volume mounts of a container. */
 export function getMounts({ volumeMounts = [] }: Container, { spec }: Pod): readonly Mount[] {
   return volumeMounts.map(({ name, mountPath, subPath = '', readOnly: isMountedReadOnly = false }) => {
     const definition = spec?.volumes?.findLast((volume) => volume.name === name) ?? { name };
-    const readOnly = isMountedReadOnly || READ_ONLY_TYPES.some((type) => type in definition);
+    const readOnly = isMountedReadOnly || isReadOnlyVolume(definition);
     return { path: mountPath.replace(/\/+$/, ''), subPath, readOnly, volume: toVolumeSnapshot(definition) };
   });
+}
+
+/** True if the kubelet mounts the volume read-only, whatever the container's mount says. */
+function isReadOnlyVolume(definition: Volume): boolean {
+  if (READ_ONLY_TYPES.some((type) => type in definition)) return true;
+  return TYPES_WITH_READ_ONLY.some((type) => getField(getField(definition, type), 'readOnly') === true);
 }
 
 /** Returns the deepest mount that contains the path. */

@@ -338,6 +338,52 @@ test('a denial for an unknown directory on a lost node names the taint after whi
   expect(await deleteTarget({ ...it, accident: 'outOfService' })).toMatchObject({ kind: 'allow' });
 });
 
+test('a denial on a lost node names the taint exactly if the pod can be deleted after it', async () => {
+  const samples = fc.sample(installations, { numRuns: RUNS / 5, unbiased: true });
+  const seen = new Set<boolean>();
+  for (const it of samples.map((one) => ({ ...one, accident: 'lostNode' as const }))) {
+    const { kind, message } = await deleteTarget(it);
+    if (kind === 'allow') continue;
+    const isNamed = message.includes('kubectl taint');
+    const helps = (await deleteTarget({ ...it, accident: 'outOfService' })).kind === 'allow';
+    expect({ ...it, isNamed }).toEqual({ ...it, isNamed: helps });
+    seen.add(isNamed);
+  }
+  expect(seen.size).toBe(2);
+}, 600_000);
+
+/** Gives the volumes `tmp` and `data` of the target other sources. */
+function setVolumes(tmp: object, data: object = { persistentVolumeClaim: { claimName: 'data-etcd-2' } }): Step {
+  const others = [
+    { name: 'options', configMap: { name: 'options' } },
+    { name: 'secret', secret: { secretName: 'options' } },
+  ];
+  return edit('Pod', 'etcd-2', { spec: { volumes: [{ name: 'data', ...data }, { name: 'tmp', ...tmp }, ...others] } });
+}
+
+describe.each(['crash', 'lostNode'] as const)('with an unknown directory, after the accident %s', (accident) => {
+  const it = { ...PLAIN, source: 'secret', tmp: true, accident } as const;
+
+  test.each([
+    ['allow', { csi: { driver: 'certificates.example.com', readOnly: true } }],
+    ['allow', { nfs: { server: 'files', path: '/', readOnly: true } }],
+    ['allow', { iscsi: { iqn: 'disk', lun: 0, targetPortal: 'files', readOnly: true } }],
+    ['deny', { csi: { driver: 'scratch.example.com' } }],
+    ['deny', { csi: { driver: 'scratch.example.com', readOnly: false } }],
+    ['deny', { csi: { driver: 'scratch.example.com', volumeAttributes: { readOnly: 'true' } } }],
+    ['deny', { futureVolume: { readOnly: true } }],
+  ])('the verdict is %s if etcd also mounts %j', async (kind, volume) => {
+    expect(await deleteTarget(it, setVolumes(volume))).toMatchObject({ kind });
+  });
+
+  test('a PVC whose source is read-only does not hold the data', async () => {
+    const claim = { persistentVolumeClaim: { claimName: 'data-etcd-2', readOnly: true } };
+    expect(await deleteTarget({ ...it, tmp: false }, setVolumes({ emptyDir: {} }, claim))).toMatchObject({
+      kind: 'deny',
+    });
+  });
+});
+
 /** As in Bitnami's chart: variables name the directory, and etcd can also write to an emptyDir. */
 const DIAGNOSTIC = { ...PLAIN, accident: 'idle', source: 'env', tmp: true } as const;
 const runCommand = (...command: readonly string[]) => editEtcd({ command });

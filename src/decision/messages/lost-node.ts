@@ -2,13 +2,14 @@ import type { Advice, DenialParts } from '../../text/denial.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import { findReasonToStay, isSilentOnLostNode, type ReasonToStay } from '../lost-node.ts';
 import type { RuleContext } from '../rule-context.ts';
-import type { DataRetention } from '../situation.ts';
+import type { TargetFacts } from '../situation.ts';
 
 const OUT_OF_SERVICE_TAINT = 'node.kubernetes.io/out-of-service=nodeshutdown:NoExecute';
 
 /** Returns what a denial says about the target's lost node, and the ways on. Both are empty for any other target. */
 export function describeLostNode(context: RuleContext): Pick<DenialParts, 'why' | 'next'> {
-  const { node, isNodeUnread, data } = context.situation.target;
+  const { target } = context.situation;
+  const { node, isNodeUnread } = target;
   if (node === undefined) return { why: [], next: [] };
   if (isNodeUnread === true && context.answer?.kind === 'silent') {
     const why = `Its node ${node} could not be read, so etcd-guard can't tell whether the pod is down.`;
@@ -20,14 +21,14 @@ export function describeLostNode(context: RuleContext): Pick<DenialParts, 'why' 
     why: [`Its node ${node} is not Ready, but ${describeReasonToStay(reason)}.`],
     next: [
       [`bring node ${node} back`, `kubectl describe node ${quoteForShell(node)}`],
-      ...buildOutOfServiceAdvice(node, reason, data),
+      ...buildOutOfServiceAdvice(node, reason, target),
     ],
   };
 }
 
-function buildOutOfServiceAdvice(node: string, reason: ReasonToStay, data: DataRetention): readonly Advice[] {
-  // The taint does not free a pod whose data would go with it.
-  if (reason.kind === 'DataGoesWithPod' && !mayOutlivePod(data)) return [];
+function buildOutOfServiceAdvice(node: string, reason: ReasonToStay, target: TargetFacts): readonly Advice[] {
+  // The taint does not free a pod whose data may go with it.
+  if (reason.kind === 'DataGoesWithPod' && !doMountsOutlivePod(target)) return [];
   const effect = "Kubernetes then force-deletes all pods on that node, not only etcd's, and detaches their volumes";
   const command = `kubectl taint node ${quoteForShell(node)} ${OUT_OF_SERVICE_TAINT}`;
   return [
@@ -38,14 +39,14 @@ function buildOutOfServiceAdvice(node: string, reason: ReasonToStay, data: DataR
   ];
 }
 
-function mayOutlivePod(data: DataRetention): boolean {
-  return data.kind === 'unknown' && data.viaClaimDeletion !== true;
+function doMountsOutlivePod({ data, keepsMountsOnceOff }: TargetFacts): boolean {
+  return data.kind === 'unknown' && data.viaClaimDeletion !== true && keepsMountsOnceOff === true;
 }
 
 function describeOutcome({ kind }: ReasonToStay): string {
   if (kind === 'LeaderNamed') return '';
   return kind === 'DataGoesWithPod'
-    ? '. This pod can then be deleted if etcd writes to a PVC, and to no volume that is deleted with the pod. Any data outside its volumes is lost'
+    ? '. This pod can then be deleted, and any data outside its volumes is lost'
     : '. Its members have to be replaced or restored';
 }
 

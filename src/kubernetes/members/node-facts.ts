@@ -15,7 +15,10 @@ import { readRecoveryData, type Reads } from './recovery-data.ts';
 
 /** What a pod's status and its Node together say about its member. */
 type NodeFacts = Partial<
-  Pick<TargetFacts, 'downCause' | 'onLostNode' | 'isNodeUnread' | 'keepsMounts' | 'writesOnlyToClaims' | 'data'>
+  Pick<
+    TargetFacts,
+    'downCause' | 'onLostNode' | 'isNodeUnread' | 'keepsMounts' | 'keepsMountsOnceOff' | 'writesOnlyToClaims' | 'data'
+  >
 >;
 
 /** Long enough for a slow API server, and short enough to leave time for asking etcd. */
@@ -36,7 +39,8 @@ async function readDownFacts(written: LivePod, node: Node, guard: LoadedGuard, r
   const { pod, port, data, writesOnlyToClaims } = await readRecoveryData(written, guard, reads);
   const isOff = isOutOfService(node);
   const isDown = isOff || (areContainersDown(pod, port) && isNodeReady(node));
-  if (!isDown) return isUnready(node) ? { data, writesOnlyToClaims } : {};
+  if (!isDown)
+    return isUnready(node) ? { data, writesOnlyToClaims, keepsMountsOnceOff: keepsMounts(pod, port, () => true) } : {};
   const downCause: DownCause = isOff ? 'NodeOutOfService' : 'ContainersEnded';
   return { data, downCause, keepsMounts: keepsMounts(pod, port, (name) => isOff || isContainerDown(pod, name)) };
 }
