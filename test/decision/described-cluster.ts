@@ -1,5 +1,6 @@
 import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import { REASONS } from '../../src/decision/situation.ts';
+import type { MemberSetup } from '../../src/decision/member-setup.ts';
 import type {
   Answer,
   DataRetention,
@@ -203,6 +204,7 @@ function buildTarget(words: Words, name: string): Situation['target'] {
     finished: words.has('finished'),
     breakGlass: reason === null && until === null ? null : { reason, until },
     downCause: getDownCause(words),
+    ...(words.has('readyNode') && { onLostNode: false }),
     ...(words.has('lostNode') && { onLostNode: true as const }),
     data: buildData(words),
     writesOnlyToClaims: words.has('onlyClaims'),
@@ -277,14 +279,18 @@ function buildPod(words: Words, name: string): PodFacts {
     }),
     ...getReadiness(words.getValue('ready', name)),
     ...(words.isListed('recorded', name) && { dataRecord: buildRecord(words, name) }),
-    setup: {
-      container: 'etcd',
-      statefulSet: 'etcd',
-      ...(words.isListed('forced', name) && { forcesNewCluster: true as const }),
-      claims: [`data-${name}`],
-      etcdctl: { flags: [], hasUser: false },
-      rejoin: { needsMemberAdd: true, needsStateVariable: false },
-    },
+    setup: buildSetup(words, name),
+  };
+}
+
+function buildSetup(words: Words, name: string): MemberSetup {
+  return {
+    container: 'etcd',
+    statefulSet: words.has('barePods') ? null : 'etcd',
+    ...(words.isListed('forced', name) && { forcesNewCluster: true as const }),
+    claims: [`data-${name}`],
+    etcdctl: { flags: [], hasUser: false },
+    rejoin: { needsMemberAdd: true, needsStateVariable: false },
   };
 }
 
@@ -339,6 +345,7 @@ const CAUSES: Readonly<Record<string, Cause>> = {
   starting: { kind: 'Starting' },
   noAddress: { kind: 'NoAddress' },
   cordoned: { kind: 'NodeCordoned' },
+  unscheduled: { kind: 'Unscheduled', reason: 'Unschedulable' },
   tls: { kind: 'TlsError', text: 'unknown ca' },
   expired: { kind: 'CertificateRejected', text: 'certificate expired' },
   login: { kind: 'LoginRejected', text: 'authentication failed' },

@@ -82,6 +82,8 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   containersDown: "the target's node is Ready and its containers are not running",
   outOfService: 'the same, since its node is out of service',
   lostNode: "the target's Node is not Ready",
+  readyNode: "the target's Node was read, and is Ready",
+  barePods: 'no StatefulSet owns the pods',
   onlyClaims: 'each writable mount of the target is a PVC that outlives it',
   keepsMounts: 'the target mounts a PVC, and each of its writable mounts outlives it',
   hostPath: "the target's data is on a hostPath",

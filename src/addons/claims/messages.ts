@@ -26,6 +26,7 @@ import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation 
 import { describeHealthProblem, describeProofFailure } from '../../decision/messages/causes.ts';
 import { findOutOfReachAdvice, listElsewhereAdvice } from '../../decision/messages/out-of-reach.ts';
 import { buildObstacleAdvice } from '../../decision/messages/obstacle.ts';
+import { listPodsThatMayHaveLostNodes, withLostNodeRepair } from '../../decision/messages/lost-node-repair.ts';
 import { buildAddMembersAdvice } from '../../decision/messages/advice.ts';
 
 /**
@@ -123,15 +124,18 @@ const MESSAGES: Readonly<Record<ClaimReason, (evaluation: ClaimEvaluation) => st
       why: [
         `${describeClaimData(evaluation)}, and the others may not have all of it (${describeUnverifiable(evaluation)}).`,
       ],
-      next: [findOutOfReachAdvice(evaluation.situation) ?? buildObstacleAdvice(evaluation.situation.obstacle)],
+      next: withRepair(
+        [findOutOfReachAdvice(evaluation.situation) ?? buildObstacleAdvice(evaluation.situation.obstacle)],
+        evaluation,
+      ),
     },
   QuorumLost: (evaluation) => ({
     why: [`${describeClaimData(evaluation)}, which has no leader: this may be the last copy.`],
-    next: [["bring back the members that don't answer"], RESTORE_ADVICE],
+    next: withRepair([["bring back the members that don't answer"], RESTORE_ADVICE], evaluation),
   }),
   QuorumAtRisk: (evaluation) => ({
     why: [`${describeClaimData(evaluation)}, which needs it.`],
-    next: buildRepairAdvice(evaluation),
+    next: withRepair(buildRepairAdvice(evaluation), evaluation),
     details: `${formatHealthyVoterCount(evaluation.remainingHealthyVoters.length)} would keep the data, quorum ${evaluation.view?.quorum ?? '?'}`,
   }),
   DataInUse: (evaluation) => ({
@@ -139,14 +143,26 @@ const MESSAGES: Readonly<Record<ClaimReason, (evaluation: ClaimEvaluation) => st
       `${describeClaimData(evaluation)}: it would be lost as soon as the pod ends.`,
       describeUnreachable(evaluation),
     ],
-    next: [
-      buildReplaceAdvice('to replace the member and its volume', evaluation.members[0], {
-        ...evaluation,
-        templateUpdate: evaluation.situation.claim.templateUpdate,
-      }),
-    ],
+    next: buildReplacementSteps(evaluation),
   }),
 };
+
+function withRepair(steps: readonly Advice[], { situation, view }: ClaimEvaluation): readonly Advice[] {
+  return withLostNodeRepair(steps, situation, view);
+}
+
+/** The one-line replacement fails on a lost node, where a deleted pod stays Terminating and keeps its PVC. */
+function buildReplacementSteps(evaluation: ClaimEvaluation): readonly Advice[] {
+  const { situation, view, members } = evaluation;
+  const { namespace, pods, templateUpdate } = situation.claim;
+  const pod = view && listPodsThatMayHaveLostNodes(situation, view).find((name) => pods.includes(name));
+  if (!pod)
+    return [buildReplaceAdvice('to replace the member and its volume', members[0], { ...evaluation, templateUpdate })];
+  return withRepair(
+    [[`check the node and the network of ${pod}`, `kubectl get pod ${pod} -n ${namespace} -o wide`]],
+    evaluation,
+  );
+}
 
 function formatClaim({ situation: { claim } }: ClaimEvaluation): string {
   return `PersistentVolumeClaim ${claim.name}`;

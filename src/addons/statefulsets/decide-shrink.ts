@@ -70,6 +70,8 @@ export interface ClusterObservation {
   readonly failure: string | null;
   /** Why the claims that the request deletes may hold the last good copy; absent if nothing suggests that. */
   readonly lastCopyRisk?: LastCopyRisk | undefined;
+  /** The repair for voters that may have lost their nodes; null or absent if there are none. */
+  readonly lostNodeRepair?: Advice | null;
   /** True if the failure to query etcd may go away by itself. */
   readonly isTransient?: boolean;
   /** True if the claim of some pod could not be read. */
@@ -200,8 +202,9 @@ function mayDeleteData({ operation, deletesClaims, from, guards }: Shrink, view:
 function decideByVoters(
   shrink: Shrink,
   removedVoters: readonly MemberView[],
-  { view, hasUnreadClaim }: ClusterObservation,
+  observation: ClusterObservation,
 ): ShrinkVerdict {
+  const { view, hasUnreadClaim } = observation;
   const cluster = `etcd cluster ${toObjectKey(shrink.guards[0])}`;
   if (removedVoters.length === 0) {
     return allow('NotAMember', `${describeShrink(shrink)} removes no voter of ${cluster}.`);
@@ -217,7 +220,12 @@ function decideByVoters(
         ? ''
         : ` besides ${formatNames(losingData.map(getMemberName))}, whose ${hasUnreadClaim ? "PVCs can't all be read" : 'data is about to be deleted'}`;
     const voterSummary = `${remainingCount} of ${view.voters} voters would stay healthy${dataLossNote}; it needs ${requiredCount}`;
-    return decideTooFewVoters(shrink, view, { removedCount: removedVoters.length, remainingCount }, voterSummary);
+    return decideTooFewVoters(
+      shrink,
+      observation,
+      { removedCount: removedVoters.length, remainingCount },
+      voterSummary,
+    );
   }
   const verdict = allow('Spared', `${describeShrink(shrink)} leaves ${cluster} its quorum.`);
   if (shrink.operation === 'recreate') return verdict;
@@ -240,9 +248,10 @@ function decideUnverifiable(shrink: Shrink, observation: ClusterObservation, why
   if (canAllowUnverified(shrink, observation) || risksOnlyDowntime(shrink, observation))
     return allowWithWarning(shrink, 'Unverifiable', `by policy, although ${why}`);
   if (shrink.from === 0 && shrink.deletesClaims) return denyClaimsOfStoppedSet(shrink);
+  const repair = observation.lostNodeRepair && shrink.to > 0 ? [observation.lostNodeRepair] : [];
   return deny('Unverifiable', {
     why: [`${describeShrink(shrink)} ${formatDenied(shrink)}: ${why}.`, describeDataLoss(shrink)],
-    next: [shrink.voterAdvice ?? buildRetryAdvice(observation), ...buildAdvice(shrink)],
+    next: [shrink.voterAdvice ?? buildRetryAdvice(observation), ...repair, ...buildAdvice(shrink)],
   });
 }
 
@@ -304,7 +313,7 @@ function describeMissingLeader({ leader }: ClusterView): string | null {
  */
 function decideTooFewVoters(
   shrink: Shrink,
-  view: ClusterView,
+  { view, lostNodeRepair }: ClusterObservation,
   { removedCount, remainingCount }: Readonly<Record<'removedCount' | 'remainingCount', number>>,
   voterSummary: string,
 ): ShrinkVerdict {
@@ -317,7 +326,10 @@ function decideTooFewVoters(
     return allowWithWarning(shrink, 'QuorumAtRisk', `by policy, although it ${effect} (${voterSummary})`);
   }
   const why = [`${describeShrink(shrink)} ${effect}.`, describeDataLoss(shrink)];
-  const next = [...(shrink.voterAdvice && shrink.to > 0 ? [shrink.voterAdvice] : []), ...buildAdvice(shrink)];
+  // No repair helps if the change leaves too few voters even when all are healthy.
+  const repair = view.voters - removedCount >= view.quorum ? lostNodeRepair : null;
+  const voterSteps = shrink.to > 0 ? [shrink.voterAdvice, repair].flatMap((step) => (step ? [step] : [])) : [];
+  const next = [...voterSteps, ...buildAdvice(shrink)];
   return deny('QuorumAtRisk', { why, next, details: voterSummary });
 }
 

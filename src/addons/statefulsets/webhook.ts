@@ -16,6 +16,7 @@ import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER } from '../../decision/last
 import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';
 import { findDeletedOwnerAdvice, type DeletionProtector } from '../../decision/messages/deletion-protection.ts';
 import { formatNames } from '../../decision/messages/format.ts';
+import { findLostNodeRepair } from '../../decision/messages/lost-node-repair.ts';
 import { findOutOfReachAdvice } from '../../decision/messages/out-of-reach.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { readExactDataRetention } from '../../kubernetes/members/data-loss.ts';
@@ -271,6 +272,7 @@ function decideShrink(
       view.memberListState === 'conflicting' &&
       removedPods.every(({ name, terminating }) => terminating || answers.get(name)?.kind === 'status'),
     hasUnreadClaim: evidence.pods.some(({ isClaimUnread }) => isClaimUnread),
+    lostNodeRepair: findLostNodeRepair(evidence, view),
     lastCopyRisk: deletesClaims ? findLastCopyRisk(removedPods, view, answers) : undefined,
   });
 }

@@ -7,10 +7,12 @@ import {
   countRequiredVoters,
   type RuleContext,
 } from '../rule-context.ts';
+import { isSilentOnLostNode } from '../lost-node.ts';
 import { describeOperatorCheck } from '../operator.ts';
 import { formatBreakGlassCommand, describeInactiveBreakGlass } from '../rules/break-glass.ts';
 import { type TargetFacts, type PodFacts } from '../situation.ts';
 import { formatSuspendCommand } from './guard-command.ts';
+import { withLostNodeRepair } from './lost-node-repair.ts';
 import { describeLostNode } from './lost-node.ts';
 import { describeMissingVoters } from './missing-voters.ts';
 import {
@@ -41,11 +43,19 @@ export function formatPodDenial(context: RuleContext, { offersOverride = false, 
   const breakGlassProblem = describeInactiveBreakGlass(context.situation);
   const lostNode = describeLostNode(context);
   const override = offersOverride || breakGlassProblem !== null ? [buildOverrideAdvice(context)] : [];
+  const steps = parts.next.map((step) => withRiskOfSuspending(step, context));
+  const next = mayBeCausedByLostNode(context) ? withLostNodeRepair(steps, context.situation, context.view) : steps;
   return formatDenial({
     why: [...parts.why, ...lostNode.why, breakGlassProblem ?? '', describeOperatorCheck(context.situation)],
-    next: [...lostNode.next, ...parts.next.map((step) => withRiskOfSuspending(step, context)), ...override],
+    next: [...lostNode.next, ...next, ...override],
     details: parts.details ?? formatClusterSummary(context),
   });
+}
+
+/** False if the pod would be denied with all nodes up too, as a leader is. The last good copy has its own advice. */
+function mayBeCausedByLostNode(context: RuleContext): boolean {
+  if (findLastCopyRisk(context) !== null) return false;
+  return context.view?.leader.kind !== 'confirmed' || hasTooFewVoters(context) || isSilentOnLostNode(context);
 }
 
 /** Returns a clause on the data that an unchecked deletion would destroy, or null if the data outlives the pod. */

@@ -68,7 +68,10 @@ function describeStalledRecreate(members: readonly MemberView[], { guard }: Rule
       `StatefulSet ${set.name} has updateStrategy Recreate, and brings no member back while an outdated pod is left`,
     ],
     next: [
-      ['replace one pod at a time', `kubectl patch statefulset ${set.name} -n ${guard.namespace} -p ${patch}`],
+      [
+        `replace one pod at a time (change the chart or the manifests too: see ${formatRepairLink('update-the-chart-or-the-manifests')})`,
+        `kubectl patch statefulset ${set.name} -n ${guard.namespace} -p ${patch}`,
+      ],
       ['if you mean to stop etcd, suspend its EtcdGuard until all pods are new', formatSuspendCommand(guard)],
     ],
     isTransient: false,

@@ -6,6 +6,7 @@ export const REPAIR_ANCHORS = [
   'the-quorum-is-lost',
   'a-survivor-has-the-data',
   'only-a-snapshot-has-the-data',
+  'nodes-are-lost',
   'replace-a-member-and-its-volume',
   'setups-that-need-other-steps',
   'resume-rolling-updates',

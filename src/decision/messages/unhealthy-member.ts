@@ -66,12 +66,11 @@ export function buildOutdatedPodAdvice(pod: string, { guard }: RuleContext): Adv
   const set = guard?.statefulSets?.find(({ outdatedPods }) => outdatedPods?.includes(pod));
   if (guard === null || set?.templateUpdate === undefined) return null;
   const partition = `'{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}'`;
-  const commands = [
-    ...(set.templateUpdate === 'NeedsPartition' ? [`patch statefulset ${set.name} -p ${partition}`] : []),
-    `delete pod ${pod}`,
-  ];
+  const needsPartition = set.templateUpdate === 'NeedsPartition';
+  const caveat = ` (this sets partition to 0: see ${formatRepairLink('update-the-chart-or-the-manifests')})`;
+  const commands = [...(needsPartition ? [`patch statefulset ${set.name} -p ${partition}`] : []), `delete pod ${pod}`];
   return [
-    `if the new template fixes ${pod}, delete that pod: it has the old one, and the rollout does not get to it`,
+    `if the new template fixes ${pod}, delete that pod: it has the old one, and the rollout does not get to it${needsPartition ? caveat : ''}`,
     commands.map((args) => `kubectl ${args} -n ${guard.namespace}`).join(' && '),
   ];
 }

@@ -734,3 +734,28 @@ test('says how to keep the PVCs of a deleted owner, whose members do not count',
   expect(await answerTo(scaleRequest(2))).toEqual(['QuorumAtRisk']);
   expect(denial).toMatch(/Next: .*\n {2}kubectl patch pvc data-etcd-1 /);
 });
+
+function loseNodes(...pods: readonly string[]): void {
+  for (const pod of PODS) putPod(pod, 'old', { owner: 'etcd' });
+  for (const pod of pods) etcd.member(pod).reach = 'hangs';
+}
+
+describe('while members are out of reach, as on a lost node', () => {
+  test('the denial of a scale-down leads to the replacement of the member', async () => {
+    loseNodes('etcd-1');
+    expect(await answerTo(scaleRequest(2))).toEqual(['QuorumAtRisk']);
+    expect(denial).toMatch(/wait for it\. Only if etcd-1 has lost its node .*#replace-a-member-and-its-volume/);
+  });
+
+  test('the denial leads to the restore if there is no quorum', async () => {
+    loseNodes('etcd-1', 'etcd-2');
+    expect(await answerTo(scaleRequest(2))).toEqual(['Unverifiable']);
+    expect(denial).toContain('#nodes-are-lost');
+  });
+
+  test.each([0, 1])('no repair is named for a scale-down to %i, which healthy members would not allow', async (to) => {
+    loseNodes('etcd-1');
+    expect(await answerTo(scaleRequest(to))).toEqual(['QuorumAtRisk']);
+    expect(denial).not.toContain('lost its node');
+  });
+});

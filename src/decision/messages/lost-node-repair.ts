@@ -1,0 +1,101 @@
+import type { Advice } from '../../text/denial.ts';
+import { formatNames } from '../../text/names.ts';
+import type { Cause } from '../cause.ts';
+import { getQuorumSize, type ClusterView } from '../cluster-view.ts';
+import { findNewerData } from '../last-copy.ts';
+import type { Evidence, PodFacts, TargetFacts } from '../situation.ts';
+import { formatRepairLink, RESTORE_ADVICE } from './repair-page.ts';
+import { describeVolumesOfAnotherCluster } from './several-clusters.ts';
+
+// A review reads no Node but that of its target, and nobody can tell a lost node from one that reboots. So the repairs
+// come after the steps that lose no data, and name their condition.
+
+/** The evidence of any review. That of a pod's review may also say whether the target's Node is Ready. */
+type NodeEvidence = Evidence & { readonly target?: Pick<TargetFacts, 'name' | 'onLostNode'> };
+
+/** The member is out of reach, or its new pod finds no node because its volume is on the lost one. */
+const LOST_NODE_CAUSES: ReadonlySet<Cause['kind']> = new Set([
+  'Timeout',
+  'ConnectionTimedOut',
+  'NoRoute',
+  'NameNotFound',
+  'Unscheduled',
+  'NodeCordoned',
+]);
+
+/**
+ * Returns the steps of a denial, followed by the repair for voters that may have lost their nodes, if there are any.
+ * That repair takes the place of the general advice to restore etcd.
+ */
+export function withLostNodeRepair(
+  steps: readonly Advice[],
+  evidence: NodeEvidence,
+  view: ClusterView | null,
+): readonly Advice[] {
+  const repair = findLostNodeRepair(evidence, view);
+  return repair === null ? steps : [...steps.filter((step) => step !== RESTORE_ADVICE), repair];
+}
+
+/** Returns the step that leads to "Replace a member", or to "Nodes are lost" if those nodes cost the quorum. */
+export function findLostNodeRepair(evidence: NodeEvidence, view: ClusterView | null): Advice | null {
+  if (view === null || evidence.obstacle !== null) return null;
+  // With several clusters, either repair may keep the one that is empty.
+  if (view.memberListState === 'conflicting' || describeVolumesOfAnotherCluster(view, evidence) !== null) return null;
+  const pods = listPodsThatMayHaveLostNodes(evidence, view);
+  if (pods.length === 0) return null;
+  const hasLost = pods.length === 1 ? 'has lost its node' : 'have lost their nodes';
+  const condition = `if a node is only rebooting, wait for it. Only if ${formatNames(pods)} ${hasLost} permanently`;
+  if (view.leader.kind === 'confirmed') {
+    if (haveNewerData(pods, evidence, view)) return null;
+    const members =
+      pods.length === 1 ? 'that member, which deletes its data' : 'those members, which deletes their data';
+    return [`${condition}, replace ${members}: see ${formatRepairLink('replace-a-member-and-its-volume')}`];
+  }
+  const voters = countVoters(evidence, view);
+  if (voters - pods.length >= getQuorumSize(voters)) return null;
+  return [`${condition}, restore etcd, which may lose data: see ${formatRepairLink('nodes-are-lost')}`];
+}
+
+/** True if one of these pods has data that the quorum lacks, which may have come back empty. */
+function haveNewerData(names: readonly string[], { pods, answers }: Evidence, view: ClusterView): boolean {
+  return pods
+    .filter(({ name }) => names.includes(name))
+    .some(({ name, dataRecord }) => findNewerData({ pods: [name], dataRecord }, view, answers ?? new Map()) !== null);
+}
+
+/** Without an agreed member list, takes the highest number that anything suggests. */
+function countVoters({ guards, pods, answers }: Evidence, view: ClusterView): number {
+  if (view.memberListState === 'agreed') return view.voters;
+  const lists = [...(answers?.values() ?? [])].map((answer) => (answer.kind === 'status' && answer.memberList) || []);
+  const counts = lists.map((list) => list.filter(({ learner }) => !learner).length);
+  return Math.max(...counts, guards[0]?.voters ?? 0) || pods.length;
+}
+
+/** Returns the names of the voters' pods that may be on a lost node. The repairs are only for pods of a StatefulSet. */
+export function listPodsThatMayHaveLostNodes(evidence: NodeEvidence, view: ClusterView): readonly string[] {
+  if (evidence.guards[0]?.membersRunOnNodes === true || isCutOff(evidence)) return [];
+  return evidence.pods
+    .filter((pod) => Boolean(pod.setup?.statefulSet) && mayRunVoter(pod, view) && mayHaveLostNode(pod, evidence))
+    .map(({ name }) => name);
+}
+
+/** True if no member answers, and the fault is more likely in the network or in the EtcdGuard. */
+function isCutOff({ guards: [guard], pods, answers, target }: NodeEvidence): boolean {
+  if (target?.onLostNode === true || pods.some(({ name }) => answers?.get(name)?.kind !== 'silent')) return false;
+  return guard?.neverSawQuorum === true || pods.every(({ ready }) => ready === true);
+}
+
+function mayRunVoter({ name }: PodFacts, view: ClusterView): boolean {
+  if (view.memberListState !== 'agreed') return true;
+  return view.members.some(({ id, learner }) => !learner && view.candidateMemberIds(name).includes(id));
+}
+
+function mayHaveLostNode({ name, terminating, unready }: PodFacts, { answers, target }: NodeEvidence): boolean {
+  const answer = answers?.get(name);
+  if (answer?.kind !== 'silent') return false;
+  const isTargetLost = target?.onLostNode;
+  if (target?.name === name && isTargetLost !== undefined) return isTargetLost;
+  // A machine that is up again without its kubelet refuses connections. So does a member that is shutting down.
+  if (answer.cause.kind === 'ConnectionRefused') return !terminating && [unready, isTargetLost].includes(true);
+  return LOST_NODE_CAUSES.has(answer.cause.kind);
+}
