@@ -164,8 +164,9 @@ run_quietly openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -pkeyop
 if [ -n "$signer" ]; then sign_by_cluster; else sign_with_own_ca; fi
 
 # Verify it as the API server will. The LibreSSL of macOS has no option to verify the name.
-openssl verify -CAfile "$work/ca.crt" -untrusted "$work/tls.crt" -purpose sslserver \
-  "$work/tls.crt" >"$work/output" 2>&1 ||
+verify() { openssl verify -CAfile "$work/ca.crt" -untrusted "$work/tls.crt" -purpose sslserver "$@" "$work/tls.crt"; }
+# The API server also trusts an intermediate CA without its root. Not every openssl has the option for that.
+verify >"$work/output" 2>&1 || verify -partial_chain >/dev/null 2>&1 ||
   { cat "$work/output" >&2; die 'the certificate would not be accepted for the Service'; }
 openssl x509 -in "$work/tls.crt" -noout -text | tr -s ', ' '\n' | grep -Fix "DNS:$base.svc" >/dev/null ||
   die "the certificate would not be accepted for the Service: it lacks the name $base.svc"

@@ -1,3 +1,5 @@
+import type { CertificateProblem } from '../tls/certificate-problem.ts';
+
 /**
  * Why a member gave no answer, or failed a request. `text` is what etcd, gRPC or TLS said: it is only ever shown.
  * `messages/causes.ts` puts causes into words.
@@ -58,6 +60,8 @@ type ErrorCause =
         | 'Other';
       readonly text: string;
     }
+  /** etcd-guard rejects the member's certificate. With `CertificateRejected`, the member rejects etcd-guard's. */
+  | { readonly kind: 'UntrustedCertificate'; readonly problem: CertificateProblem }
   /** etcd wants another user for `method`. `user` is null if none is configured. */
   | {
       readonly kind: 'UserMissing' | 'UserUnknown' | 'RoleMissing';
@@ -110,6 +114,7 @@ const REJECTED_SETTINGS: Partial<Readonly<Record<Cause['kind'], RejectedSetting>
   ClosedInHandshake: 'tls',
   ClosedAfterHandshake: 'tls',
   CertificateRejected: 'tls',
+  UntrustedCertificate: 'tls',
   TlsAlert: 'tls',
   TlsError: 'tls',
   LoginRejected: 'login',

@@ -1,4 +1,5 @@
 import { NO_ANSWER, type Cause } from '../decision/cause.ts';
+import { parseCertificateProblem } from '../tls/certificate-problem.ts';
 import { truncateLine } from '../text/sanitize.ts';
 import { getErrorMessage } from '../text/error.ts';
 
@@ -120,6 +121,8 @@ function classifyTransportError(code: string, text: string): Failure {
 function classifyProtocolError(text: string): Cause {
   const [, kind] = PROTOCOL_CAUSES.find(([pattern]) => pattern.test(text)) ?? [];
   if (kind !== undefined) return { kind };
+  const problem = parseCertificateProblem(text);
+  if (problem !== null) return { kind: 'UntrustedCertificate', problem };
   const alert = /SSL routines:.*?\balert (?<alert>[a-z ]+)/.exec(text)?.groups?.['alert'];
   if (alert !== undefined)
     return {

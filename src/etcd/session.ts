@@ -8,6 +8,7 @@ import { credentials, Channel, connectivityState, type ChannelCredentials, type 
 import { noop } from 'cockatiel';
 import { Etcd3, type IOptions } from 'etcd3';
 import { checkIdentities } from '../tls/certificate-checks.ts';
+import { createClientContext } from '../tls/trust.ts';
 import type { Clock } from '../concurrency/clock.ts';
 import type { TlsSettings } from './types.ts';
 
@@ -173,7 +174,8 @@ function toGrpcTarget(address: string): string {
 function createTlsCredentials(names: readonly string[], tls: TlsSettings): ChannelCredentials {
   const { ca, key, cert, insecureSkipVerify = false } = tls;
   // Without a CA, the member's certificate is checked against Node's default trust store.
-  return credentials.createSsl(ca, key, cert, {
+  const context = createClientContext({ ca: ca ?? undefined, cert: cert ?? undefined, key: key ?? undefined });
+  return credentials.createFromSecureContext(context, {
     ...(insecureSkipVerify && { rejectUnauthorized: false }),
     // By default grpc-js checks only the server name that is sent.
     checkServerIdentity: (_sent, certificate) => checkIdentities(names, certificate),

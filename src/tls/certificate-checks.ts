@@ -13,9 +13,8 @@ export function checkIdentity(name: string, certificate: PeerCertificate): Error
   if (new X509Certificate(certificate.raw).checkIP(name) !== undefined) return undefined;
   const names = certificate.subjectaltname?.split(', ') ?? [];
   const ips = names.filter((altName) => altName.startsWith(IP_PREFIX)).map((ip) => ip.slice(IP_PREFIX.length));
-  return new Error(
-    `Hostname/IP does not match certificate's altnames: IP: ${name} is not in the cert's list: ${ips.join(', ')}`,
-  );
+  const message = `Hostname/IP does not match certificate's altnames: IP: ${name} is not in the cert's list: ${ips.join(', ')}`;
+  return Object.assign(new Error(message), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
 }
 
 /**

@@ -375,8 +375,8 @@ describe('the self-managed certificate, with two replicas and the shipped permis
       expect(type).toBe('kubernetes.io/tls');
     });
 
-    test('scripts/webhook-certs.sh gets the certificate signed by a signer in the cluster', async () => {
-      const authority = await CertificateAuthority.create('signer of this cluster');
+    test('scripts/webhook-certs.sh gets the certificate signed by an intermediate CA in the cluster', async () => {
+      const authority = await (await CertificateAuthority.create('root')).createIntermediate('signer of this cluster');
       const ca = await authority.writeTo(directory.path, 'signer.crt');
       const made = join(directory.path, 'signed');
       const asked = run('webhook-certs.sh', '--signer', 'example.com/webhooks', '--ca', ca, made);

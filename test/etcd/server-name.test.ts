@@ -16,7 +16,7 @@ const REFUSED = {
 } as const;
 
 const HEARD = 'error: heard';
-const MISMATCH = /^error: TLS: Hostname\/IP does not match certificate's altnames: /;
+const MISMATCH = /^error: TLS: its certificate is for another name \((Host|IP): /;
 
 let authority: CertificateAuthority;
 
@@ -99,7 +99,7 @@ describe('a member that is asked by its IP', () => {
   ])('is rejected when its certificate has %s', async (_what, names, commonName) => {
     const port = await members.start(names, commonName);
     const { heard } = await askMember(`127.0.0.1:${port}`, null);
-    expect(heard).toMatch(/^error: TLS: Hostname\/IP does not match/);
+    expect(heard).toMatch(MISMATCH);
   });
 });
 

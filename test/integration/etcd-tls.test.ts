@@ -81,7 +81,9 @@ describe('TLS with client certificates', () => {
     const etcd = connectEtcd({ tls: { ...settings, ca }, auth: null }, new Observations());
     const answers = await etcd.ask(listEndpoints(cluster.members), 5000);
     etcd.close();
-    expect(Object.fromEntries(answers)).toMatchObject(forAllMembers({ kind: 'error', cause: { kind: 'TlsError' } }));
+    expect(Object.fromEntries(answers)).toMatchObject(
+      forAllMembers({ kind: 'error', cause: { kind: 'UntrustedCertificate' } }),
+    );
   });
 
   test('reports an error, not silence, if the client does not use TLS', async () => {

@@ -82,6 +82,12 @@ export function holdsCaPrivateKey(
   return authorities.some((authority) => authority.ca && findPrivateKey(source, authority, namespaceData) !== null);
 }
 
+/** True if Go and etcd-guard accept the chain with this CA bundle, in which every certificate is a trust anchor. */
+export function isTrustedBy(chain: Certificates, bundle: Certificates): boolean {
+  const [first] = chain;
+  return (first !== undefined && isAmong(first, bundle)) || isSignedBy(chain, bundle);
+}
+
 /**
  * True if one of the CAs signed the chain's first certificate, directly or through the
  * intermediates. A self-signed certificate that is among the CAs needs no right to sign others, in Go as in OpenSSL.
@@ -146,7 +152,7 @@ export function findClientCertificate(
   let fallback: KeyPair | undefined;
   // Signatures and private keys are slow to check, so the search ends at the first certificate that is good enough.
   for (const { cert, certificate, chain } of candidates.toSorted((a, b) => a.score - b.score)) {
-    const key = isSignedBy(chain, authorities) && findPrivateKey(cert, certificate, namespaceData);
+    const key = isTrustedBy(chain, authorities) && findPrivateKey(cert, certificate, namespaceData);
     if (!key) continue;
     const problem = findCertificateProblem(certificate, requirements);
     if (problem !== null) rejections.set(cert, `the certificate in Secret ${cert.name} ${problem}`);

@@ -11,6 +11,7 @@ import {
   findClientCertificate,
   isSelfSigned,
   isSignedBy,
+  isTrustedBy,
   formatExpiryDate,
   type KeyPair,
 } from './certificates.ts';
@@ -178,7 +179,7 @@ function buildCaFragment(ca: KeySource, namespaceData: NamespaceData): TlsFragme
 
 /**
  * Finds the CA that signed the member's certificate, usually the one in `--trusted-ca-file`. Prefers a copy that is
- * stored without the CA's private key.
+ * stored without the CA's private key. The last resort is a bundle of the member that has its own certificate.
  */
 function findCaSource(member: Member, serverCert: KeySource | null, namespaceData: NamespaceData) {
   const chain = parseStoredCertificates(serverCert, namespaceData);
@@ -192,7 +193,9 @@ function findCaSource(member: Member, serverCert: KeySource | null, namespaceDat
   const sources = [...likelySources, ...listAllKeys(namespaceData)];
   const hasSigned = (source: KeySource): boolean => isSignedBy(chain, parseStoredCertificates(source, namespaceData));
   return (
-    sources.find((source) => hasSigned(source) && !holdsCaPrivateKey(source, namespaceData)) ?? sources.find(hasSigned)
+    sources.find((source) => hasSigned(source) && !holdsCaPrivateKey(source, namespaceData)) ??
+    sources.find(hasSigned) ??
+    likelySources.find((source) => isTrustedBy(chain, parseStoredCertificates(source, namespaceData)))
   );
 }
 

@@ -1,6 +1,7 @@
 import { NO_ANSWER, type HealthProblem, type PodCause, type NamedMember } from '../cause.ts';
 import type { MemberView } from '../cluster-view.ts';
 import type { ProofFailure } from '../proof.ts';
+import { describeCertificateProblem } from '../../tls/certificate-problem.ts';
 import { formatNames } from '../../text/names.ts';
 
 // The one place that puts causes into words. In all phrases, "it" is the member.
@@ -60,6 +61,8 @@ export function describeCause(cause: HealthProblem): string {
     case 'CertificateRejected':
     case 'TlsAlert':
       return `TLS: it rejected the handshake (${cause.text})`;
+    case 'UntrustedCertificate':
+      return `TLS: its certificate ${describeCertificateProblem(cause.problem)}`;
     case 'TlsError':
       return `TLS: ${cause.text}`;
     case 'LoginRejected':

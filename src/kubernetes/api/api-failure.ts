@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { z } from 'zod';
+import { describeCertificateProblem, findCertificateProblem } from '../../tls/certificate-problem.ts';
 import { redactSecrets } from '../../text/secrets.ts';
 import { parseJson } from '../../text/json.ts';
 import { ApiError, type Resource } from './api.ts';
@@ -107,9 +108,14 @@ function describeNotServed(action: ApiAction, detail: string): string {
   return `can't ${describeAction(action)}: the API server does not serve ${plural} at ${prefix}; is their CustomResourceDefinition installed? (${detail})`;
 }
 
-export function buildUnreachableError(action: ApiAction, server: string, error: unknown): ApiError {
-  const where = `the API server at ${server} (${describeAction(action)})`;
-  return new ApiError('unreachable', `can't reach ${where}: ${describeNetworkError(error)}`, error);
+/** The message names both the server and the proxy, since either may be the cause. */
+export function buildUnreachableError(action: ApiAction, server: string, proxy: URL | null, error: unknown): ApiError {
+  const through = proxy === null ? '' : ` through the proxy ${proxy.protocol}//${proxy.host}`;
+  const failure = `can't reach the API server at ${server}${through} (${describeAction(action)})`;
+  const problem = findCertificateProblem(error);
+  if (problem === null) return new ApiError('unreachable', `${failure}: ${describeNetworkError(error)}`, error);
+  const certificate = proxy?.protocol === 'https:' ? "the server's or the proxy's certificate" : 'its certificate';
+  return new ApiError('certificate', `${failure}: ${certificate} ${describeCertificateProblem(problem)}`, error);
 }
 
 /**

@@ -147,7 +147,7 @@ export class ApiError extends ExpectedError {
   override readonly name = 'ApiError';
   /**
    * `unauthorized` is HTTP 401, `invalid` a request that can never succeed, `too-large` a list over its size limit,
-   * `refused` any other answer (429, 5xx).
+   * `refused` any other answer (429, 5xx). With `certificate`, we reject the server's certificate, or can't use ours.
    */
   readonly code:
     | 'conflict'
@@ -159,6 +159,7 @@ export class ApiError extends ExpectedError {
     | 'unauthorized'
     | 'refused'
     | 'unreachable'
+    | 'certificate'
     | 'timeout';
 
   constructor(code: ApiError['code'], message: string, cause?: unknown) {

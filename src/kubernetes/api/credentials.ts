@@ -1,9 +1,10 @@
 import { Agent, type OutgoingHttpHeaders } from 'node:http';
 import { Agent as TlsAgent, type AgentOptions, type RequestOptions } from 'node:https';
 import { isIP } from 'node:net';
-import { createSecureContext } from 'node:tls';
 import { KubeConfig } from '@kubernetes/client-node';
 import { checkIdentity } from '../../tls/certificate-checks.ts';
+import { describeCertificateProblem, findOwnCertificateProblem } from '../../tls/certificate-problem.ts';
+import { createClientContext } from '../../tls/trust.ts';
 import { readText, toUtf8 } from '../../text/decode.ts';
 import { redactSecrets } from '../../text/secrets.ts';
 import { ApiError } from './api.ts';
@@ -214,6 +215,10 @@ function closeWhenIdle(agent: Agent): void {
 
 function asApiError(error: unknown): ApiError {
   if (error instanceof ApiError) return error;
+  const problem = findOwnCertificateProblem(error);
+  if (problem !== null) {
+    return new ApiError('certificate', `the client certificate ${describeCertificateProblem(problem)}`);
+  }
   const why = error instanceof Error ? redactSecrets(error.message) : 'unknown error';
   // Without its cause: client-node throws a TypeError for a plugin's incomplete output, which is not a bug of ours.
   return new ApiError('unreachable', `no credentials for the API server: ${why}`);
@@ -230,7 +235,7 @@ async function createAgent(
   const options: AgentOptions = {
     ...tls,
     // Otherwise each new connection would parse the certificates again.
-    secureContext: createSecureContext(tls),
+    secureContext: createClientContext(tls),
     // kubectl accepts an IP as tls-server-name, but SNI can't carry an IP. The certificate is still checked for the IP.
     ...(servername !== undefined && { servername: isIP(servername) === 0 ? servername : '' }),
     checkServerIdentity: (host, certificate) => checkIdentity(servername ?? host, certificate),

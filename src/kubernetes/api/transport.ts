@@ -155,16 +155,11 @@ export class Transport {
     }
   }
 
-  /**
-   * Converts a network error to an ApiError. The message names both the server and the proxy, since either may be
-   * unreachable.
-   */
+  /** Converts a network error to an ApiError. */
   toApiError(action: ApiAction, error: unknown): ApiError {
     if (error instanceof ApiError) return error;
     const { proxy } = this.#credentials.config;
-    const { protocol, host } = new URL(proxy ?? this.#server);
-    const through = proxy === null ? '' : ` through the proxy ${protocol}//${host}`;
-    return buildUnreachableError(action, `${this.#server}${through}`, error);
+    return buildUnreachableError(action, this.#server, proxy === null ? null : new URL(proxy), error);
   }
 
   close(): void {

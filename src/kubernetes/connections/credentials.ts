@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { createSecureContext } from 'node:tls';
 import type { TlsSettings } from '../../etcd/types.ts';
 import { validateCaBundle } from '../../tls/certificate-checks.ts';
+import { describeCertificateProblem, findOwnCertificateProblem } from '../../tls/certificate-problem.ts';
 import { getErrorMessage } from '../../text/error.ts';
 
 /**
@@ -18,7 +19,10 @@ export function findTlsProblem({ ca, cert, key }: Pick<TlsSettings, PemName>) {
     try {
       checks[part]();
     } catch (error) {
-      return { part, message: getErrorMessage(error) };
+      const problem = findOwnCertificateProblem(error);
+      const message =
+        problem === null ? getErrorMessage(error) : `the certificate ${describeCertificateProblem(problem)}`;
+      return { part, message };
     }
   }
   return null;

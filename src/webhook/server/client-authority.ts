@@ -73,9 +73,19 @@ export class ClientAuthenticator {
   }
 }
 
-function buildNotAcceptedRejection(reason: string): HttpRejection {
-  const error = `the client certificate is not accepted (${reason}); --client-ca names the trusted CA`;
-  return { kind: 'Unauthenticated', error };
+/** Node's HTTPS server ignores `allowPartialTrustChain`, so a client's chain has to end in a self-signed root. */
+const MISSING_ROOT_CODES: ReadonlySet<string> = new Set([
+  'UNABLE_TO_GET_ISSUER_CERT',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+  'SELF_SIGNED_CERT_IN_CHAIN',
+]);
+
+function buildNotAcceptedRejection(code: string): HttpRejection {
+  const advice = MISSING_ROOT_CODES.has(code)
+    ? 'the file of --client-ca must include the root CA, not only an intermediate: see docs/certificates.md#the-ca-of-clients'
+    : '--client-ca names the trusted CA';
+  return { kind: 'Unauthenticated', error: `the client certificate is not accepted (${code}); ${advice}` };
 }
 
 /** Returns the certificate's common names and DNS names. */

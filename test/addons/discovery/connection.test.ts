@@ -219,8 +219,35 @@ describe('a self-signed certificate', () => {
   });
 
   test('is not assumed when the CA of a certificate is missing', () => {
-    const found = connection(SPEC, { own: { ...pair(server), 'ca.crt': server.cert } });
+    const found = connection(SPEC, { own: { ...pair(server), 'ca.crt': client.cert } });
     expect(found.incompleteReason).toContain('the CA that signed its certificate was not found');
+  });
+});
+
+describe('a CA bundle without a root', () => {
+  const SPEC = `${DEMANDING.replaceAll('/server.', '/tls.')}volumes: [{name: tls, secret: {secretName: own}}]`;
+  const REQUEST = { commonName: 'server', names: ['*.etcd.default.svc'] };
+  const tls = { ca: secret('own', 'ca.crt'), cert: secret('own', 'tls.crt') };
+
+  test('is used if it has the intermediate CA, and a client certificate of a sibling CA is not', async () => {
+    const [issuing, sibling] = await Promise.all([ca.createIntermediate('issuing'), ca.createIntermediate('sibling')]);
+    const secrets = {
+      client: pair(await sibling.issue({ commonName: 'client' })),
+      own: { ...pair(await issuing.issue(REQUEST)), 'ca.crt': issuing.cert },
+    };
+    expect(connection(SPEC, secrets)).toMatchObject({ spec: { tls }, incompleteReason: null });
+  });
+
+  test("is used if it has only the member's own certificate", async () => {
+    const own = await ca.issue(REQUEST);
+    const secrets = { own: { ...pair(own), 'ca.crt': own.cert } };
+    expect(connection(SPEC, secrets)).toMatchObject({ spec: { tls }, incompleteReason: null });
+  });
+
+  test("with only the member's own certificate gives way to its CA, which outlasts a renewal", async () => {
+    const own = await ca.issue(REQUEST);
+    const secrets = { own: { ...pair(own), 'ca.crt': own.cert }, root: { 'ca.crt': ca.cert } };
+    expect(connection(SPEC, secrets).spec).toMatchObject({ tls: { ca: secret('root', 'ca.crt') } });
   });
 });
 

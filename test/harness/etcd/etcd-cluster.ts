@@ -37,6 +37,8 @@ export interface EtcdClusterOptions {
   readonly tls?: boolean;
   /** Clients have to show a certificate; implies tls. */
   readonly clientCertAuth?: boolean;
+  /** With TLS, the CA of members and clients, and all that their CA bundles hold. By default a new root. */
+  readonly authority?: CertificateAuthority;
   /** Each member signs its own certificate (--auto-tls). */
   readonly selfSigned?: boolean;
   /** The names in a member's certificate, instead of all its names and addresses. */
@@ -207,7 +209,7 @@ export class EtcdCluster {
     const etcdctl = requireBinary('etcdctl', ...places);
     const directory = await createTemporaryDirectory('etcd-cluster');
     const tls = options.tls === true || options.clientCertAuth === true;
-    const authority = tls ? await CertificateAuthority.create('etcd authority') : undefined;
+    const authority = tls ? (options.authority ?? (await CertificateAuthority.create('etcd authority'))) : undefined;
     const certificates = authority && {
       caFile: await authority.writeTo(directory.path),
       ...(await authority.issueFiles(directory.path, 'client', { commonName: 'client' })),

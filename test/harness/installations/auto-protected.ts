@@ -10,6 +10,7 @@ import { GUARD_USER } from './guarded-cluster.ts';
 import { findHelmBinary } from '../programs/helm.ts';
 import { startKubeApiserver, type KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import type { KubeObject } from '../kubernetes/kube-client.ts';
+import type { CertificateAuthority } from '../network/certificates.ts';
 import { findFreePort } from '../network/loopback.ts';
 import { ManagedProcess } from '../processes/managed-process.ts';
 import { startServiceNetwork, type ServiceNetwork } from '../network/service-network.ts';
@@ -102,14 +103,16 @@ export class AutoProtected {
       prepare,
       controllers = [],
       apiArgs = [],
+      authority,
     }: {
       readonly prepare?: (api: KubeApiserver) => Promise<void>;
       readonly controllers?: readonly string[];
       readonly apiArgs?: readonly string[];
+      readonly authority?: CertificateAuthority;
     } = {},
   ): Promise<AutoProtected> {
     const network = await startServiceNetwork();
-    const api = await startKubeApiserver({ args: [...network.args, ...apiArgs] });
+    const api = await startKubeApiserver({ args: [...network.args, ...apiArgs], authority });
     const cluster = new AutoProtected(program, api, network);
     await prepare?.(api);
     await cluster.install();
@@ -165,6 +168,11 @@ export class AutoProtected {
 
   get log(): string {
     return this.#replicas.map(({ output }) => output).join('\n');
+  }
+
+  /** The host:port at which the replica serves its metrics. */
+  get metricsAddress(): string {
+    return new URL(this.#url).host;
   }
 
   async readMetrics(): Promise<string> {

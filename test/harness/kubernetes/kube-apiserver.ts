@@ -24,6 +24,8 @@ export interface KubeApiserverOptions {
   readonly args?: readonly string[];
   /** An etcd to use as its store, which it does not stop. By default it starts its own. */
   readonly store?: EtcdCluster | undefined;
+  /** The CA of the server and its clients, and all that their CA bundles hold. By default a new root. */
+  readonly authority?: CertificateAuthority | undefined;
 }
 
 export interface Identity {
@@ -87,12 +89,13 @@ export class KubeApiserver {
     this.#parts = parts;
   }
 
-  static async start(binaries: string, { args = [], store }: KubeApiserverOptions): Promise<KubeApiserver> {
+  static async start(binaries: string, options: KubeApiserverOptions): Promise<KubeApiserver> {
+    const { args = [], store } = options;
     const directory = await createTemporaryDirectory('kube-apiserver');
     let etcd: EtcdCluster | undefined;
     try {
       if (store === undefined) etcd = await startStore(binaries);
-      const authority = await CertificateAuthority.create('kubernetes');
+      const authority = options.authority ?? (await CertificateAuthority.create('kubernetes'));
       const port = await findFreePort();
       const server = `https://127.0.0.1:${port}`;
       const identity = await issueIdentity(authority, ADMIN);

@@ -113,7 +113,12 @@ export class KubeClient {
   constructor({ server, ca, identity }: KubeClientOptions) {
     this.#server = new URL(server);
     // Otherwise each connection parses the certificates anew, and a burst of requests blocks this process.
-    const secureContext = createSecureContext({ ca, cert: identity.cert, key: identity.key });
+    const secureContext = createSecureContext({
+      allowPartialTrustChain: true,
+      ca,
+      cert: identity.cert,
+      key: identity.key,
+    });
     this.#agent = new Agent({ secureContext, keepAlive: true });
   }
 

@@ -8,6 +8,7 @@ import {
   BasicConstraintsExtension,
   ExtendedKeyUsage,
   ExtendedKeyUsageExtension,
+  Extension,
   KeyUsageFlags,
   KeyUsagesExtension,
   PemConverter,
@@ -18,6 +19,11 @@ import {
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const HOUR_MS = 3_600_000;
+const NETSCAPE_CLIENT = new Extension('2.16.840.1.113730.1.1', false, Uint8Array.of(0x03, 0x02, 0x07, 0x80));
+const CA_EXTENSIONS = [
+  new BasicConstraintsExtension(true, undefined, true),
+  new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.digitalSignature, true),
+];
 
 type X509Certificate = Awaited<ReturnType<typeof X509CertificateGenerator.create>>;
 type KeyPair = webcrypto.CryptoKeyPair;
@@ -32,7 +38,16 @@ export interface CertificateRequest {
   readonly notAfter?: Date;
   /** By default the certificate is valid for both servers and clients. */
   readonly serverOnly?: boolean;
+  readonly clientOnly?: boolean;
+  /** Adds the obsolete extension `nsCertType=client`, which Go ignores. */
+  readonly netscapeClient?: boolean;
+  /** The size of an RSA key. By default the key is ECDSA P-256. */
+  readonly rsaBits?: number;
+  /** The hash of the CA's signature. The default is SHA-256. */
+  readonly hash?: string;
 }
+
+type Period = Pick<CertificateRequest, 'notBefore' | 'notAfter'>;
 
 /** PEM texts. */
 export interface Certificate {
@@ -66,18 +81,34 @@ export class CertificateAuthority {
       ...validity({}),
       keys,
       signingAlgorithm: ALGORITHM,
-      extensions: [
-        new BasicConstraintsExtension(true, undefined, true),
-        new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.digitalSignature, true),
-      ],
+      extensions: CA_EXTENSIONS,
+    });
+    return new CertificateAuthority(certificate, keys);
+  }
+
+  /** Creates a CA that this one has signed. */
+  async createIntermediate(commonName: string, period: Period = {}): Promise<CertificateAuthority> {
+    const keys = await generateKeys();
+    const certificate = await X509CertificateGenerator.create({
+      serialNumber: serialNumber(),
+      subject: [{ CN: [commonName] }],
+      issuer: this.#certificate.subject,
+      ...validity(period),
+      publicKey: keys.publicKey,
+      signingKey: this.#keys.privateKey,
+      signingAlgorithm: ALGORITHM,
+      extensions: CA_EXTENSIONS,
     });
     return new CertificateAuthority(certificate, keys);
   }
 
   async issue(request: CertificateRequest): Promise<Certificate> {
-    const keys = await generateKeys();
-    const { organizations = [], names = [], serverOnly = false } = request;
-    const usages = serverOnly ? [] : [ExtendedKeyUsage.clientAuth];
+    const keys = await generateKeys(request.rsaBits);
+    const { organizations = [], names = [], hash = ALGORITHM.hash } = request;
+    const usages = [
+      ...(request.clientOnly ? [] : [ExtendedKeyUsage.serverAuth]),
+      ...(request.serverOnly ? [] : [ExtendedKeyUsage.clientAuth]),
+    ];
     const certificate = await X509CertificateGenerator.create({
       serialNumber: serialNumber(),
       subject: [
@@ -88,10 +119,11 @@ export class CertificateAuthority {
       ...validity(request),
       publicKey: keys.publicKey,
       signingKey: this.#keys.privateKey,
-      signingAlgorithm: ALGORITHM,
+      signingAlgorithm: { ...ALGORITHM, hash },
       extensions: [
         new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
-        new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ...usages]),
+        new ExtendedKeyUsageExtension(usages),
+        ...(request.netscapeClient ? [NETSCAPE_CLIENT] : []),
         ...buildNameExtensions(names),
       ],
     });
@@ -171,8 +203,10 @@ export async function writeCertificate(
   return files;
 }
 
-async function generateKeys(): Promise<KeyPair> {
-  return webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
+async function generateKeys(rsaBits?: number): Promise<KeyPair> {
+  if (rsaBits === undefined) return webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
+  const rsa = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256', publicExponent: Uint8Array.of(1, 0, 1) };
+  return webcrypto.subtle.generateKey({ ...rsa, modulusLength: rsaBits }, true, ['sign', 'verify']);
 }
 
 function serialNumber(): string {
@@ -181,7 +215,7 @@ function serialNumber(): string {
     .replace(/^./, '1');
 }
 
-function validity({ notBefore, notAfter }: Pick<CertificateRequest, 'notBefore' | 'notAfter'>): {
+function validity({ notBefore, notAfter }: Period): {
   notBefore: Date;
   notAfter: Date;
 } {

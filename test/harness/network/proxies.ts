@@ -1,7 +1,10 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import { connect, createServer as createTcpServer, type Server, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { getBoundAddress } from '../../../src/webhook/server/listen.ts';
+import type { Certificate } from './certificates.ts';
 
 /** A proxy on loopback. Only it can resolve the names that it is given. */
 export interface Proxy {
@@ -15,11 +18,15 @@ export interface Proxy {
 /** Maps names to addresses (host:port). The requested port is ignored. */
 export type Names = Readonly<Record<string, string>>;
 
-/** Starts an HTTP proxy that answers CONNECT. With `login` (name:password), clients must present it. */
-export async function connectProxy(names: Names, login?: string): Promise<Proxy> {
+/**
+ * Starts an HTTP proxy that answers CONNECT. With `login` (name:password), clients must present it. With `certificate`,
+ * it speaks HTTPS.
+ */
+export async function connectProxy(names: Names, login?: string, certificate?: Certificate): Promise<Proxy> {
   const asked: string[] = [];
   const expected = login === undefined ? undefined : `Basic ${btoa(login)}`;
-  const server = createServer().on('connect', (request, socket) => {
+  const server = certificate === undefined ? createServer() : createTlsServer(certificate);
+  server.on('connect', (request: IncomingMessage, socket: Duplex) => {
     // A refused client may reset the connection.
     socket.on('error', () => undefined);
     const target = request.url ?? '';

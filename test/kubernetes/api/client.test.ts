@@ -772,8 +772,8 @@ describe('TLS', () => {
     const cluster = { 'certificate-authority-data': btoa(other.cert) };
     const api = await open(await secure.access(directory, {}, cluster));
     const failure = await catchFailure(api.get(MAPS, 'a', MS));
-    expect(failure.code).toBe('unreachable');
-    expect(failure.message).toMatch(/certificate.*\((UNABLE|SELF_SIGNED)\w+\)$/);
+    expect(failure.code).toBe('certificate');
+    expect(failure.message).toContain('its certificate is not signed by a trusted CA');
   });
 
   test.each([
@@ -788,7 +788,7 @@ describe('TLS', () => {
     await expect(api.get(MAPS, 'a', MS)).resolves.toMatchObject({ metadata: { name: 'a' } });
     const wrong = await open(await secure.access(directory, {}, cluster));
     const failure = await catchFailure(wrong.get(MAPS, 'a', MS));
-    expect(failure.message).toContain("does not match certificate's altnames");
+    expect(failure.message).toContain('its certificate is for another name');
     await right.stop();
   });
 

@@ -87,6 +87,18 @@ describe('a webhook with a client CA', () => {
     expect((await review(port, expired)).body).toEqual({ error: EXPIRED });
   });
 
+  test('accepts a client of an intermediate CA only with the root in the file, and says so', async () => {
+    const intermediate = await authority.createIntermediate('intermediate');
+    const client = await intermediate.issue({ commonName: 'system:kube-apiserver' });
+    started = await startWebhook({ clients: { ca: intermediate.cert, names: [] } });
+    expect(await review(started.port, client)).toMatchObject({
+      status: 401,
+      body: { error: expect.stringContaining('the file of --client-ca must include the root CA') },
+    });
+    started.webhook.useClientAuthority(`${intermediate.cert}\n${authority.cert}`);
+    expect((await review(started.port, client)).status).toBe(200);
+  });
+
   test.each([
     ['its common name', ['system:kube-apiserver']],
     ['a DNS name', ['nobody', 'api.example']],
