@@ -14,8 +14,9 @@ import type { Streams } from '../cli/streams.ts';
 import { onAbort, raceWithSignal } from '../concurrency/abort.ts';
 import { ExpectedError, formatError } from '../text/error.ts';
 import { quoteForShell } from '../text/shell.ts';
+import { describeContext, pinContext, readContext } from './io/context.ts';
 import { checkCanKeep, findFile, keepFile, openSnapshot, readPassword } from './io/files.ts';
-import { Kubectl, pinContext, readContext } from './io/kubectl.ts';
+import { Kubectl } from './io/kubectl.ts';
 import { Pods, type PodsOptions } from './io/pods.ts';
 import type { Task } from './plan/next-step.ts';
 import type { LocalFile, Ports } from './run/ports.ts';
@@ -47,11 +48,11 @@ async function start(config: Config, { streams, environment }: CommandContext): 
   const task = getTask(config, snapshot);
 
   const program = environment['KUBECTL']?.match(/\S+/g) ?? ['kubectl'];
-  const current = await readContext([...program, ...config.kubectlFlags], streams.stop);
+  const current = await readContext([...program, ...config.kubectlFlags], environment, streams.stop);
   const command = pinContext([...program, ...config.kubectlFlags], current);
   const namespace = config.namespace ?? (current.namespace || 'default');
   const say = (text: string): void => streams.out(`${text}\n`);
-  say(`StatefulSet ${namespace}/${config.name}, context ${current.name} (${current.server})`);
+  say(`StatefulSet ${namespace}/${config.name}, ${describeContext(current)}`);
 
   const kubectl = new Kubectl(command, { ...current, namespace }, config.name, streams.stop);
   if (config.logsRequests) kubectl.log = streams.err;

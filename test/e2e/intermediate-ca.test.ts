@@ -66,8 +66,8 @@ async function runEtcdPods(): Promise<void> {
 
 test('init finds etcd, and reaches it', async () => {
   const { exitCode, stdout, stderr } = await runProgram(['init', `--kubeconfig=${cluster.api.kubeconfig}`]);
-  expect(exitCode, stderr).toBe(0);
   expect(stdout + stderr).toContain('3/3 healthy');
+  expect(exitCode).toBe(0);
 });
 
 test("auto-protect finds etcd, only the leader's deletion is denied, and Prometheus counts the denial", async () => {

@@ -4,12 +4,13 @@ import { runProgram } from '../harness/guard/command-line.ts';
 import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
 import { GUARD_USER, GuardedCluster, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
 import { deleteReview } from '../harness/guard/guard-process.ts';
+import { CertificateAuthority } from '../harness/network/certificates.ts';
 import { findOtherNode } from '../harness/programs/other-node.ts';
 import { until } from '../harness/processes/until.ts';
 
 const SECRET = 'etcd-client-tls';
 
-describe('a cluster with one replica on Node 22, one on Node 26, and members that use TLS', () => {
+describe('a cluster with one replica on Node 22, one on Node 26, and members with an intermediate CA', () => {
   let cluster: GuardedCluster;
   let etcd: GuardedEtcd;
   let nodes: readonly [string, string];
@@ -17,10 +18,12 @@ describe('a cluster with one replica on Node 22, one on Node 26, and members tha
   beforeAll(async () => {
     nodes = await Promise.all([findOtherNode(22), findOtherNode(26)]);
     cluster = await GuardedCluster.start(inject('program'), { nodes });
+    const root = await CertificateAuthority.create('company');
     etcd = await cluster.addEtcd({
       name: 'etcd',
       firstHost: 171,
       clientCertAuth: true,
+      authority: await root.createIntermediate('etcd'),
       guard: { members: { tls: { secretName: SECRET } } },
     });
     await giveSecret();

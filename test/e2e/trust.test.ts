@@ -7,16 +7,11 @@ import { parse, stringify } from 'yaml';
 import { connectKubernetes } from '../../src/kubernetes/api/client.ts';
 import { CERTIFICATE_PHRASES, REJECTED_CERTIFICATES_LINK } from '../../src/tls/certificate-problem.ts';
 import { ROOT } from '../deploy/manifests.ts';
-import {
-  etcdEnvironment,
-  startEtcdCluster,
-  type CommandResult,
-  type EtcdCluster,
-} from '../harness/etcd/etcd-cluster.ts';
+import { etcdEnvironment, startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import { runProgram } from '../harness/guard/command-line.ts';
 import { guardFile } from '../harness/guard/guard-process.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
-import { CERTIFICATE_LAYOUTS, type CertificateLayout } from '../harness/network/certificate-layouts.ts';
+import { CERTIFICATE_LAYOUTS } from '../harness/network/certificate-layouts.ts';
 import { CertificateAuthority, writeCertificate } from '../harness/network/certificates.ts';
 import { connectProxy, startSocksProxy, type Proxy } from '../harness/network/proxies.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
@@ -69,13 +64,15 @@ function toVerdict({ exitCode, stderr }: { readonly exitCode?: number | undefine
   return stderr.includes('x509: ') ? 'rejects' : undefined;
 }
 
-function expectOutcome({ exitCode, stdout, stderr }: CommandResult, problem: CertificateLayout['problem']): void {
+/** Returns null if `status` succeeds, the problem if it names one and gives no wrong advice, or else its output. */
+async function runStatus(args: readonly string[], environment = {}): Promise<string | null> {
+  const { exitCode, stdout, stderr } = await runProgram(['status', ...args], environment);
+  if (exitCode === 0) return null;
   const output = `${stdout}${stderr}`.replaceAll(/\s+/g, ' ');
-  if (problem === null) return expect(exitCode, output).toBe(0);
-  expect(exitCode, output).not.toBe(0);
-  expect(output).toContain(`certificate ${CERTIFICATE_PHRASES[problem]}`);
-  expect(output).toContain(REJECTED_CERTIFICATES_LINK);
-  expect(output).not.toMatch(/use-system-ca|Is it up/);
+  if (!output.includes(REJECTED_CERTIFICATES_LINK) || /use-system-ca|Is it up/.test(output)) return output;
+  const [kind] =
+    Object.entries(CERTIFICATE_PHRASES).find(([, phrase]) => output.includes(`certificate ${phrase}`)) ?? [];
+  return kind ?? output;
 }
 
 describe.for(LAYOUTS)('with $title', (layout) => {
@@ -85,7 +82,7 @@ describe.for(LAYOUTS)('with $title', (layout) => {
   test(`as the API server's certificate, kubectl ${outcome}`, async () => {
     const flags = [`--tls-server-name=${name}`, `--certificate-authority=${join(directory.path, `${name}.bundle`)}`];
     expect(toVerdict(await api.kubectl(...flags, 'get', '--raw=/version'))).toBe(go);
-    expectOutcome(await runProgram(['status', `--kubeconfig=${api.kubeconfig}`, ...flags]), problem);
+    expect(await runStatus([`--kubeconfig=${api.kubeconfig}`, ...flags])).toBe(problem);
   });
 
   test(`as etcd's certificate, etcdctl ${outcome}`, async () => {
@@ -96,10 +93,11 @@ describe.for(LAYOUTS)('with $title', (layout) => {
     await writeFile(serverCertificate?.keyFile ?? '', key);
     const caFile = await write('etcd.bundle', bundle);
     // etcdctl repeats a failed handshake until its timeout. A short one may be too short for a busy machine.
-    const args = [`--endpoints=https://localhost:${port}`, `--cacert=${caFile}`, '--command-timeout=300ms', 'get', 'a'];
+    // Version 3.4 names the cause only with --debug.
+    const flags = [`--endpoints=https://localhost:${port}`, `--cacert=${caFile}`, '--command-timeout=300ms', '--debug'];
     const options = { reject: false, extendEnv: false, env: etcdEnvironment() };
     const verdict = await until('a verdict', async () =>
-      toVerdict(await execa(requireBinary('etcdctl'), args, options)),
+      toVerdict(await execa(requireBinary('etcdctl'), [...flags, 'get', 'a'], options)),
     );
     expect(verdict).toBe(go);
     const guard = guardFile({
@@ -108,43 +106,47 @@ describe.for(LAYOUTS)('with $title', (layout) => {
       metadata: { name: 'etcd', namespace: 'default' },
       spec: { members: { addresses: { 'etcd-0': `127.0.0.1:${port}` }, tls: { caFile, serverName: 'localhost' } } },
     });
-    expectOutcome(await runProgram(['status', `--guards=${await write('guards.yaml', guard)}`]), problem);
+    expect(await runStatus([`--guards=${await write('guards.yaml', guard)}`])).toBe(problem);
   });
 });
+
+async function writeKubeconfig(cluster: object, user?: object): Promise<string> {
+  const { certFile, keyFile } = await intermediate.issueFiles(directory.path, 'admin', ADMIN);
+  const ca = await intermediate.writeTo(directory.path);
+  const config = {
+    apiVersion: 'v1',
+    kind: 'Config',
+    clusters: [{ name: 'test', cluster: { server: api.server, 'certificate-authority': ca, ...cluster } }],
+    users: [{ name: 'test', user: user ?? { 'client-certificate': certFile, 'client-key': keyFile } }],
+    contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
+    'current-context': 'test',
+  };
+  return `--kubeconfig=${await write('kubeconfig', stringify(config))}`;
+}
+
+async function compare(kubeconfig: string) {
+  return {
+    kubectl: toVerdict(await api.kubectl(kubeconfig, 'get', 'etcdguards')),
+    problem: await runStatus([kubeconfig]),
+  };
+}
 
 describe('an API server whose CA bundle has only an intermediate', () => {
   /** A name in the API server's certificate that only the proxies can resolve. */
   const NAME = 'kubernetes.default.svc';
-
-  async function writeKubeconfig(cluster: object, user?: object): Promise<string> {
-    const { certFile, keyFile } = await intermediate.issueFiles(directory.path, 'admin', ADMIN);
-    const ca = await intermediate.writeTo(directory.path);
-    const config = {
-      apiVersion: 'v1',
-      kind: 'Config',
-      clusters: [{ name: 'test', cluster: { server: api.server, 'certificate-authority': ca, ...cluster } }],
-      users: [{ name: 'test', user: user ?? { 'client-certificate': certFile, 'client-key': keyFile } }],
-      contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
-      'current-context': 'test',
-    };
-    return `--kubeconfig=${await write('kubeconfig', stringify(config))}`;
-  }
 
   function writeProxyKubeconfig(scheme: string, proxy: Proxy): Promise<string> {
     onTestFinished(() => proxy.close());
     return writeKubeconfig({ server: `https://${NAME}`, 'proxy-url': `${scheme}://${proxy.address}` });
   }
 
-  async function expectOutcomes(kubeconfig: string, problem: CertificateLayout['problem']): Promise<void> {
-    expect(await api.kubectl(kubeconfig, 'get', 'etcdguards')).toMatchObject({ exitCode: 0 });
-    expectOutcome(await runProgram(['status', kubeconfig]), problem);
-  }
-
   test.for([
     ['http', connectProxy],
     ['socks5', startSocksProxy],
   ] as const)('is reached through a proxy that speaks %s', async ([scheme, start]) => {
-    await expectOutcomes(await writeProxyKubeconfig(scheme, await start({ [NAME]: new URL(api.server).host })), null);
+    expect(
+      await compare(await writeProxyKubeconfig(scheme, await start({ [NAME]: new URL(api.server).host }))),
+    ).toEqual({ kubectl: 'accepts', problem: null });
   });
 
   test("is reached through an HTTPS proxy once Node has the proxy's root, which kubectl does not need", async () => {
@@ -152,9 +154,9 @@ describe('an API server whose CA bundle has only an intermediate', () => {
     const certificate = { ...own, cert: `${own.cert}\n${intermediate.cert}` };
     const proxy = await connectProxy({ [NAME]: new URL(api.server).host }, undefined, certificate);
     const kubeconfig = await writeProxyKubeconfig('https', proxy);
-    await expectOutcomes(kubeconfig, 'UnknownCa');
+    expect(await compare(kubeconfig)).toEqual({ kubectl: 'accepts', problem: 'UnknownCa' });
     const NODE_EXTRA_CA_CERTS = await root.writeTo(directory.path, 'root.crt');
-    expectOutcome(await runProgram(['status', kubeconfig], { NODE_EXTRA_CA_CERTS }), null);
+    expect(await runStatus([kubeconfig], { NODE_EXTRA_CA_CERTS })).toBeNull();
   });
 
   test('is reached with a client certificate from a credential plugin', async () => {
@@ -163,7 +165,7 @@ describe('an API server whose CA bundle has only an intermediate', () => {
     const status = { clientCertificateData: cert, clientKeyData: key };
     const file = await write('credential.json', JSON.stringify({ apiVersion, kind: 'ExecCredential', status }));
     const exec = { apiVersion, command: 'cat', args: [file], interactiveMode: 'Never' };
-    await expectOutcomes(await writeKubeconfig({}, { exec }), null);
+    expect(await compare(await writeKubeconfig({}, { exec }))).toEqual({ kubectl: 'accepts', problem: null });
   });
 
   test("is reached with a pod's service account", async () => {
@@ -179,9 +181,8 @@ describe('an API server whose CA bundle has only an intermediate', () => {
 
   test('is not reached with a client key of 1,024 bits, which kubectl uses', async () => {
     const { certFile, keyFile } = await intermediate.issueFiles(directory.path, 'weak', { ...ADMIN, rsaBits: 1_024 });
-    await expectOutcomes(
-      await writeKubeconfig({}, { 'client-certificate': certFile, 'client-key': keyFile }),
-      'WeakKey',
+    expect(await compare(await writeKubeconfig({}, { 'client-certificate': certFile, 'client-key': keyFile }))).toEqual(
+      { kubectl: 'accepts', problem: 'WeakKey' },
     );
   });
 });

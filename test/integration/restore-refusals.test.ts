@@ -17,7 +17,7 @@ const FROM = [...COMMAND, 'kv', '--from', 'kv-0'];
 
 /** Answers reads from files, and grants the lock. It records any other call, and fails. */
 const KUBECTL = `case "$*" in
-  *'config view'*) printf 'production\\n%s\\nshop' "$SERVER" ;;
+  *'config view'*) printf 'production\\n%s\\nshop' "\${SERVER:-https://production.example}" ;;
   *'get --raw'*) [ -z "$RAW_ERROR" ] || { echo "$RAW_ERROR" >&2; exit 1; } ;;
   *'get statefulset'*) cat statefulset ;;
   *'get pods'*) cat pods ;;

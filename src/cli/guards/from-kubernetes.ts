@@ -7,7 +7,7 @@ import type { KubernetesConfig } from '../options.ts';
 import { toCachedGuard } from '../../status/watched-guards.ts';
 import { ApiError, type KubernetesApi, type KubernetesObject } from '../../kubernetes/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../kubernetes/api/client.ts';
-import { findClusterAccess, type ClusterAccess } from '../../kubernetes/api/kube-config.ts';
+import { findClusterAccess, KUBECONFIG_HINT, type ClusterAccess } from '../../kubernetes/api/kube-config.ts';
 import { podsIn } from '../../kubernetes/api/resources.ts';
 import type { RequestSettings } from '../../kubernetes/api/transport.ts';
 import { withCachedReads } from '../../kubernetes/api/cached-reads.ts';
@@ -49,7 +49,7 @@ const SKIPPED_CLUSTERS_CACHE_MS = 30_000;
 export async function openKubernetes(
   { cluster, namespace }: { readonly cluster: KubernetesConfig; readonly namespace: string | null },
   { environment, addOns, streams }: CommandContext,
-  hint = 'give --kubeconfig FILE or set KUBECONFIG',
+  hint = KUBECONFIG_HINT,
 ): Promise<KubernetesGuardAccess> {
   const access = resolveAccess(cluster, environment);
   const { impersonation, requestTimeoutMs } = cluster;
@@ -103,7 +103,7 @@ export async function connectOrThrow(
 ): Promise<KubernetesConnection> {
   if (access === null) throw new CommandError([`no Kubernetes configuration: ${hint}`]);
   try {
-    return await connectKubernetes(access);
+    return await connectKubernetes({ ...access, hint });
   } catch (error) {
     throw error instanceof ApiError ? new CommandError([error.message]) : error;
   }

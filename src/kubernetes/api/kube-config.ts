@@ -25,6 +25,8 @@ export type ClusterAccess = {
   /** Each part that is given replaces that part of the kubeconfig's impersonation. */
   readonly impersonation?: Impersonation | undefined;
   readonly overrides?: ConfigOverrides;
+  /** Tells the user of this command what to do if the kubeconfig has no cluster. */
+  readonly hint?: string;
 } & (
   | {
       readonly kind: 'kubeconfig';
@@ -32,7 +34,7 @@ export type ClusterAccess = {
       readonly files: readonly string[];
       /** Set for `--kubeconfig`. Otherwise missing files are skipped, as kubectl does. */
       readonly mustExist?: boolean;
-      /** Overrides current-context. */
+      /** Overrides current-context. Absent if the command has no `--context`. */
       readonly context?: string | null;
     }
   | {
@@ -43,7 +45,8 @@ export type ClusterAccess = {
     }
 );
 
-const SERVICE_ACCOUNT_DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount';
+export const SERVICE_ACCOUNT_DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount';
+export const KUBECONFIG_HINT = 'give --kubeconfig FILE or set KUBECONFIG';
 
 /**
  * Chooses the first available source, in this order: the given file, KUBECONFIG, the pod's service account,
@@ -91,7 +94,8 @@ function buildFileSchema(directory: string) {
   const text = z.string().nullish();
   const path = text.transform((value) => (value ? resolve(directory, value) : null));
   const cluster = z.looseObject({
-    server: z.string(),
+    // As in kubectl, an incomplete entry matters only if it is used.
+    server: text.transform((value) => value ?? ''),
     'certificate-authority': path,
     'proxy-url': text,
   });
@@ -116,7 +120,7 @@ function buildFileSchema(directory: string) {
       }))
       .nullish(),
   });
-  const context = z.looseObject({ cluster: z.string(), user: text, namespace: text });
+  const context = z.looseObject({ cluster: text, user: text, namespace: text });
   return z.object({
     'current-context': text,
     clusters: z.array(z.object({ name: z.string(), cluster })).nullish(),
@@ -142,11 +146,12 @@ type User = Partial<NonNullable<NonNullable<Kubeconfig['users']>[number]['user']
 type KubeconfigAccess = Extract<ClusterAccess, { kind: 'kubeconfig' }>;
 
 /** Reads the files that exist. With `--server`, none has to, unless `--kubeconfig` names it. */
-async function readFiles({ files, mustExist, overrides }: KubeconfigAccess): Promise<readonly Kubeconfig[]> {
+async function readFiles(access: KubeconfigAccess): Promise<readonly Kubeconfig[]> {
+  const { files, mustExist, overrides, hint = KUBECONFIG_HINT } = access;
   const parsed = (await Promise.all(files.map(readFile))).filter((item) => item !== null);
   if (parsed.length > 0 || (overrides?.server !== undefined && !mustExist)) return parsed;
   const why = files.length > 1 ? 'none of these files exists' : 'there is no such file';
-  throw buildKubeconfigError(files.join(delimiter), `${why}; ${KUBECONFIG_HINT}`);
+  throw buildKubeconfigError(files.join(delimiter), `${why}; ${hint}`);
 }
 
 async function readKubeconfig(access: KubeconfigAccess): Promise<ResolvedConfig> {
@@ -156,12 +161,16 @@ async function readKubeconfig(access: KubeconfigAccess): Promise<ResolvedConfig>
   const context = { ...selectContext(parsed, access, location), ...overrides };
   const clusters = parsed.flatMap((item) => item.clusters ?? []);
   const users = parsed.flatMap((item) => item.users ?? []);
-  const cluster =
-    context.cluster === undefined
-      ? { server: context.server ?? '', 'certificate-authority': null }
-      : getEntry('cluster', context.cluster, clusters, access).cluster;
+  const cluster = context.cluster
+    ? getEntry('cluster', context.cluster, clusters, access).cluster
+    : { server: '', 'certificate-authority': null };
+  const server = overrides.server ?? cluster.server;
+  if (server === '') {
+    const why = context.cluster ? `its cluster '${context.cluster}' has no server` : 'its context names no cluster';
+    throw buildKubeconfigError(location, `${why}; ${access.hint ?? KUBECONFIG_HINT}`);
+  }
   const user = context.user ? getEntry('user', context.user, users, access).user : null;
-  checkUrls(cluster, location);
+  checkUrls({ ...cluster, server }, location);
   return buildResolvedConfig({ cluster, user: user ?? {}, namespace: context.namespace ?? null }, access);
 }
 
@@ -199,28 +208,40 @@ function checkUrls({ server, 'proxy-url': proxy }: Cluster, location: string): v
 /** Returns null if there is no context, and the overrides name the cluster. */
 function selectContext(
   parsed: readonly Kubeconfig[],
-  { context: requestedName, overrides = {} }: KubeconfigAccess,
+  { context: requestedName, overrides = {}, hint }: KubeconfigAccess,
   location: string,
 ): Contexts[number]['context'] | null {
   const contexts = parsed.flatMap((item) => item.contexts ?? []);
+  const names = contexts.map((entry) => entry.name);
   const name = requestedName || parsed.map((item) => item['current-context']).find(Boolean);
   if (!name) {
     if ((overrides.server ?? overrides.cluster) !== undefined) return null;
-    throw buildKubeconfigError(
-      location,
-      `it has no current-context; ${describeContexts(contexts)}. kubectl config use-context NAME sets one, or pass --context NAME to etcd-guard status or check`,
-    );
+    const hasContextOption = requestedName !== undefined;
+    throw buildKubeconfigError(location, describeNoCurrentContext(names, { hasContextOption, hint }));
   }
   const context = contexts.find((entry) => entry.name === name)?.context;
   if (context !== undefined) return context;
   const origin = requestedName ? '' : ', which its current-context names';
-  throw buildKubeconfigError(location, `it has no context '${name}'${origin}; ${describeContexts(contexts)}`);
+  throw buildKubeconfigError(location, `it has no context '${name}'${origin}; ${describeContexts(names)}`);
+}
+
+/** Says what to do about a kubeconfig that has these contexts, but no current one. */
+export function describeNoCurrentContext(
+  names: readonly string[],
+  {
+    hasContextOption,
+    hint = KUBECONFIG_HINT,
+  }: { readonly hasContextOption: boolean; readonly hint?: string | undefined },
+): string {
+  if (names.length === 0) return `${describeContexts(names)}; ${hint}`;
+  const option = hasContextOption ? ', or pass --context NAME' : '';
+  return `it has no current-context; ${describeContexts(names)}. Run kubectl config use-context NAME${option}`;
 }
 
 const MAX_NAMES_SHOWN = 20;
 
-function describeContexts(contexts: Contexts): string {
-  const names = [...new Set(contexts.map(({ name }) => name))].toSorted();
+function describeContexts(contextNames: readonly string[]): string {
+  const names = [...new Set(contextNames)].toSorted();
   if (names.length === 0) return 'it has no contexts at all';
   const rest = names.length - MAX_NAMES_SHOWN;
   const more = rest > 0 ? ` and ${rest} more` : '';
@@ -268,8 +289,6 @@ function buildResolvedConfig(
     },
   };
 }
-
-const KUBECONFIG_HINT = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
 
 /** Reads one kubeconfig. Returns null if the file does not exist. */
 async function readFile(file: string): Promise<Kubeconfig | null> {

@@ -7,40 +7,13 @@ import type { Claim, Member, Pod, StatefulSet } from '../plan/members.ts';
 import { IMAGE_ANNOTATION, type Annotations } from '../plan/record.ts';
 import type { Node, PersistentVolume } from '../plan/unreachable.ts';
 import type { Kubernetes } from '../run/ports.ts';
+import type { KubectlContext } from './context.ts';
 import { ProcessError, runProcess, type ProcessOptions } from './process.ts';
 
 const BATCH_MS = 100;
 const REQUEST_TIMEOUT_MS = 120_000;
 /** We use our own field manager, because GitOps tools remove fields that are managed by kubectl. */
 const FIELD_MANAGER = '--field-manager=etcd-guard-restore';
-
-export interface KubectlContext {
-  readonly name: string;
-  readonly server: string;
-  readonly namespace: string;
-}
-
-/** In a pod there is no kubeconfig, and all fields are empty. */
-export async function readContext(command: readonly string[], signal: AbortSignal): Promise<KubectlContext> {
-  const query = String.raw`jsonpath={.current-context}{"\n"}{.clusters[0].cluster.server}{"\n"}{.contexts[0].context.namespace}`;
-  const output = await runProcess([...command, 'config', 'view', '--minify', '-o', query], {
-    input: '',
-    read: text,
-    signal,
-  }).catch((error: unknown) => {
-    if (error instanceof ProcessError && error.message.includes('current-context must exist')) return '';
-    throw error;
-  });
-  const [name = '', server = '', namespace = ''] = output.split('\n');
-  return { name, server, namespace };
-}
-
-/** Adds --context to the command, because the kubeconfig's current context may be switched during a run. */
-export function pinContext(command: readonly string[], { name }: KubectlContext): readonly string[] {
-  return name === '' || command.some((word) => /^--context(=|$)/.test(word))
-    ? command
-    : [...command, `--context=${name}`];
-}
 
 export function hasStatusReason(error: unknown, ...reasons: readonly string[]): boolean {
   return (

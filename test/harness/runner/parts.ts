@@ -106,6 +106,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/command-line.test.ts': ETCD,
   'test/integration/completion.test.ts': ['tmux', 'zsh', 'fish'],
   'test/integration/deploy-scripts.test.ts': ['current kubectl'],
+  'test/integration/empty-kubeconfig.test.ts': ['current kubectl'],
   'test/integration/etcd-alarm.test.ts': ETCD,
   'test/integration/etcd-auth.test.ts': ETCD,
   'test/integration/etcd-login.test.ts': ETCD,

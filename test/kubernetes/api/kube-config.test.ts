@@ -145,7 +145,18 @@ describe('a kubeconfig', () => {
   });
 
   const BROKEN: readonly (readonly [string, unknown, string])[] = [
-    ['no file', null, 'there is no such file; give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE'],
+    ['no file', null, 'there is no such file; give --kubeconfig FILE or set KUBECONFIG'],
+    ['no content', '', 'it has no contexts at all; give --kubeconfig FILE or set KUBECONFIG'],
+    [
+      'a cluster without a server',
+      { ...WHOLE, clusters: [{ name: 'c', cluster: {} }] },
+      "its cluster 'c' has no server; give --kubeconfig FILE or set KUBECONFIG",
+    ],
+    [
+      'a context without a cluster',
+      { ...WHOLE, contexts: [{ name: 'x', context: { cluster: '' } }] },
+      'its context names no cluster; give --kubeconfig FILE or set KUBECONFIG',
+    ],
     ['no YAML', 'a: b\ntoken: {s3cret', 'it is not YAML from line 2 on'],
     [
       'a tab',
@@ -162,7 +173,7 @@ describe('a kubeconfig', () => {
     [
       'no current context',
       { ...WHOLE, 'current-context': '' },
-      'it has no current-context; its contexts are x. kubectl config use-context NAME sets one, or pass --context NAME to etcd-guard status or check',
+      'it has no current-context; its contexts are x. Run kubectl config use-context NAME',
     ],
     [
       'a missing context',
@@ -187,6 +198,12 @@ describe('a kubeconfig', () => {
     await expect(readClusterAccess({ kind: 'kubeconfig', files })).rejects.toThrow(
       `can't use the kubeconfig ${files.join(':')}: none of these files exists; give --kubeconfig FILE`,
     );
+  });
+
+  test('may have incomplete entries that its current context does not use', async () => {
+    const clusters = [...WHOLE.clusters, { name: 'unused', cluster: {} }];
+    const contexts = [...WHOLE.contexts, { name: 'unused', context: {} }];
+    expect(await read({ ...WHOLE, clusters, contexts })).toMatchObject({ namespace: 'here' });
   });
 
   test('has at most twenty of its contexts listed in an error', async () => {
