@@ -1,4 +1,4 @@
-import type { CertificateProblem } from '../tls/certificate-problem.ts';
+import type { CertificateProblem } from '../text/certificate-problem.ts';
 
 /**
  * Why a member gave no answer, or failed a request. `text` is what etcd, gRPC or TLS said: it is only ever shown.

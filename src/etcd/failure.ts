@@ -1,5 +1,5 @@
 import { NO_ANSWER, type Cause } from '../decision/cause.ts';
-import { parseCertificateProblem } from '../tls/certificate-problem.ts';
+import { parseCertificateProblem } from '../text/certificate-problem.ts';
 import { truncateLine } from '../text/sanitize.ts';
 import { getErrorMessage } from '../text/error.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { connectKubernetes } from '../../src/kubernetes/api/client.ts';
-import { CERTIFICATE_PHRASES, REJECTED_CERTIFICATES_LINK } from '../../src/tls/certificate-problem.ts';
+import { CERTIFICATE_PHRASES, REJECTED_CERTIFICATES_LINK } from '../../src/text/certificate-problem.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { etcdEnvironment, startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import { runProgram } from '../harness/guard/command-line.ts';

@@ -1,7 +1,7 @@
 import { NO_ANSWER, type HealthProblem, type PodCause, type NamedMember } from '../cause.ts';
 import type { MemberView } from '../cluster-view.ts';
 import type { ProofFailure } from '../proof.ts';
-import { describeCertificateProblem } from '../../tls/certificate-problem.ts';
+import { describeCertificateProblem } from '../../text/certificate-problem.ts';
 import { formatNames } from '../../text/names.ts';
 
 // The one place that puts causes into words. In all phrases, "it" is the member.

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { z } from 'zod';
-import { describeCertificateProblem, findCertificateProblem } from '../../tls/certificate-problem.ts';
+import { describeCertificateProblem, findCertificateProblem } from '../../text/certificate-problem.ts';
 import { redactSecrets } from '../../text/secrets.ts';
 import { parseJson } from '../../text/json.ts';
 import { ApiError, type Resource } from './api.ts';

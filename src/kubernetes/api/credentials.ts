@@ -3,7 +3,7 @@ import { Agent as TlsAgent, type AgentOptions, type RequestOptions } from 'node:
 import { isIP } from 'node:net';
 import { KubeConfig } from '@kubernetes/client-node';
 import { checkIdentity } from '../../tls/certificate-checks.ts';
-import { describeCertificateProblem, findOwnCertificateProblem } from '../../tls/certificate-problem.ts';
+import { describeCertificateProblem, findOwnCertificateProblem } from '../../text/certificate-problem.ts';
 import { createClientContext } from '../../tls/trust.ts';
 import { readText, toUtf8 } from '../../text/decode.ts';
 import { redactSecrets } from '../../text/secrets.ts';

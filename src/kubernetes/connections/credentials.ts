@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { createSecureContext } from 'node:tls';
 import type { TlsSettings } from '../../etcd/types.ts';
 import { validateCaBundle } from '../../tls/certificate-checks.ts';
-import { describeCertificateProblem, findOwnCertificateProblem } from '../../tls/certificate-problem.ts';
+import { describeCertificateProblem, findOwnCertificateProblem } from '../../text/certificate-problem.ts';
 import { getErrorMessage } from '../../text/error.ts';
 
 /**

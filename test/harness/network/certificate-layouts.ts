@@ -1,4 +1,4 @@
-import type { CertificateProblem } from '../../../src/tls/certificate-problem.ts';
+import type { CertificateProblem } from '../../../src/text/certificate-problem.ts';
 import { CertificateAuthority, createSelfSigned, type Certificate, type CertificateRequest } from './certificates.ts';
 
 /** What a server presents, and what its clients trust. */

@@ -5,7 +5,7 @@ import {
   CERTIFICATE_PHRASES,
   describeCertificateProblem,
   findCertificateProblem,
-} from '../../src/tls/certificate-problem.ts';
+} from '../../src/text/certificate-problem.ts';
 import { CertificateAuthority } from '../harness/network/certificates.ts';
 
 // test/e2e/trust.test.ts has the errors of real handshakes.

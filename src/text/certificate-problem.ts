@@ -1,4 +1,4 @@
-import { getErrorCode } from '../text/error.ts';
+import { getErrorCode } from './error.ts';
 
 export const REJECTED_CERTIFICATES_LINK = 'docs/certificates.md#rejected-certificates';
 
