@@ -7,10 +7,11 @@
 #
 #   1. the prometheus in the PATH
 #   2. the official release, its published checksum verified, unless the download would take minutes
-#   3. the package of Debian or Ubuntu, unpacked and not installed; it has no web pages then
+#   3. the package of Debian or Ubuntu, unpacked and not installed
 #   4. conda-forge, by micromamba, mamba or conda
 #
-# 2 to 4 are kept in ${XDG_CACHE_HOME:-$HOME/.cache}/etcd-guard. Exit code: 3 if there is none.
+# 2 to 4 are kept in ${XDG_CACHE_HOME:-$HOME/.cache}/etcd-guard. 3 and 4 answer queries, but may have no web pages.
+# Exit code: 3 if there is none.
 #
 #   PROMETHEUS_DOWNLOAD    the URL of the official releases, for a copy of them
 #                          (default https://github.com/prometheus/prometheus/releases/download)

@@ -94,7 +94,7 @@ export class Prometheus {
     this.#directory = directory;
   }
 
-  /** Debian's program has no web pages unless its package is installed. */
+  /** conda-forge's build has no web pages, and Debian's has them only if its package is installed. */
   async hasWebPages(): Promise<boolean> {
     return (await fetch(this.url)).ok;
   }
