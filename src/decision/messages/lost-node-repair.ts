@@ -43,17 +43,20 @@ export function findLostNodeRepair(evidence: NodeEvidence, view: ClusterView | n
   if (view.memberListState === 'conflicting' || describeVolumesOfAnotherCluster(view, evidence) !== null) return null;
   const pods = listPodsThatMayHaveLostNodes(evidence, view);
   if (pods.length === 0) return null;
-  const hasLost = pods.length === 1 ? 'has lost its node' : 'have lost their nodes';
-  const condition = `if a node is only rebooting, wait for it. Only if ${formatNames(pods)} ${hasLost} permanently`;
-  if (view.leader.kind === 'confirmed') {
-    if (haveNewerData(pods, evidence, view)) return null;
-    const members =
-      pods.length === 1 ? 'that member, which deletes its data' : 'those members, which deletes their data';
-    return [`${condition}, replace ${members}: see ${formatRepairLink('replace-a-member-and-its-volume')}`];
-  }
+  if (view.leader.kind === 'confirmed') return haveNewerData(pods, evidence, view) ? null : buildReplacementStep(pods);
   const voters = countVoters(evidence, view);
   if (voters - pods.length >= getQuorumSize(voters)) return null;
-  return [`${condition}, restore etcd, which may lose data: see ${formatRepairLink('nodes-are-lost')}`];
+  return [`${formatCondition(pods)}, restore etcd, which may lose data: see ${formatRepairLink('nodes-are-lost')}`];
+}
+
+function buildReplacementStep(pods: readonly string[]): Advice {
+  const members = pods.length === 1 ? 'that member, which deletes its data' : 'those members, which deletes their data';
+  return [`${formatCondition(pods)}, replace ${members}: see ${formatRepairLink('replace-a-member-and-its-volume')}`];
+}
+
+function formatCondition(pods: readonly string[]): string {
+  const hasLost = pods.length === 1 ? 'has lost its node' : 'have lost their nodes';
+  return `if a node is only rebooting, wait for it. Only if ${formatNames(pods)} ${hasLost} permanently`;
 }
 
 /** True if one of these pods has data that the quorum lacks, which may have come back empty. */
