@@ -124,6 +124,7 @@ test.each([
   'docs/repair.md#only-a-snapshot-has-the-data',
   'docs/repair.md#replace-a-member-and-its-volume',
   'docs/repair.md#save-a-snapshot',
+  'docs/repair.md#setups-that-need-other-steps',
   'docs/repair.md#the-certificate-authority-or-the-password-changes',
   'docs/repair.md#the-quorum-is-lost',
   'docs/runbooks/EtcdGuardAlarmRaised.md',

@@ -269,7 +269,9 @@ describe('the printed command that replaces a member', () => {
   });
 
   test('says how to set the update strategy back, if it changes that', () => {
-    expect(adviseReplacing({ env: NEW })[0]).toMatch(/OnDelete.*#resume-rolling-updates/);
+    expect(adviseReplacing({ env: NEW })[0]).toMatch(
+      /OnDelete.*#resume-rolling-updates.*#update-the-chart-or-the-manifests/,
+    );
     expect(adviseReplacing({ env: { ETCD_INITIAL_CLUSTER_STATE: 'existing' } })[0]).toBe('replace it');
   });
 
@@ -289,7 +291,9 @@ describe('the printed command that replaces a member', () => {
 
 test('each repair that messages name is a section of docs/repair.md', () => {
   const page = readFileSync(new URL('../../docs/repair.md', import.meta.url), 'utf8');
-  const anchors = page.match(/(?<=^##+ ).+/gm)?.map((title) => title.toLowerCase().replaceAll(' ', '-'));
+  const anchors = page
+    .match(/(?<=^##+ ).+/gm)
+    ?.map((title) => title.toLowerCase().replaceAll("'", '').replaceAll(' ', '-'));
   const kept = page.match(/(?<=<a id=")[^"]+/g);
   expect([anchors, kept].flat()).toEqual(expect.arrayContaining([...REPAIR_ANCHORS]));
 });

@@ -14,11 +14,37 @@ test('each block of the page is run on a cluster', () => {
     'test/repairs/install.ts',
     'test/repairs/page.ts',
     'test/nodes/scenarios/repairs.ts',
+    'test/e2e/chart-after-repair.test.ts',
   ];
   const run = files.flatMap(
     (file) => readPage(file).match(/(?<=\b(follow|repeat|watch|readCommands)\(')[a-z]+/g) ?? [],
   );
   expect(new Set(BLOCKS.map(({ name }) => name))).toEqual(new Set(run));
+});
+
+test('blocks with the same name have the same commands, because the tests run only the first', () => {
+  for (const { name, commands } of BLOCKS) expect(commands).toBe(BLOCKS.find((block) => block.name === name)?.commands);
+});
+
+test('each section that changes the StatefulSet links to what to change in the chart', () => {
+  const changesStatefulSet = /kubectl (patch|scale|set env) statefulset|#resume-rolling-updates\)/;
+  const sections = ['docs/repair.md', 'docs/restore.md', 'docs/operating.md', 'deploy/etcd/README.md']
+    .flatMap((page) => readPage(page).split(/^#+ /m))
+    .filter((section) => changesStatefulSet.test(section));
+  expect(sections).not.toEqual([]);
+  const unlinked = sections.filter((section) => !section.includes('#update-the-chart-or-the-manifests)'));
+  expect(unlinked.map((section) => section.split('\n')[0])).toEqual([]);
+});
+
+test.each([
+  ['EtcdGuardNoDisruptionAllowed', 'replace-a-member-and-its-volume'],
+  ['EtcdGuardNoLeader', 'nodes-are-lost'],
+  ['EtcdGuardUnverifiable', 'nodes-are-lost'],
+  ['EtcdGuardEtcdCallsTimeOut', 'nodes-are-lost'],
+  ['EtcdGuardDenialsStorm', 'replace-a-member-and-its-volume'],
+])('the runbook %s leads from a lost node to #%s', (alert, anchor) => {
+  const entries = readPage(`docs/runbooks/${alert}.md`).split(/^(?: *- |\| )|\n\n/m);
+  expect(entries.filter((entry) => /\bnodes?\b/i.test(entry)).join('')).toContain(`(../repair.md#${anchor})`);
 });
 
 test('the blocks are plain commands, and override the protection of a PVC only once its volume is retained', () => {

@@ -38,7 +38,7 @@ export class RepairTerminal extends Terminal {
   /** Pastes the block of the page that has this name. */
   follow(block: string, values: Readonly<Record<string, string>> = {}): Promise<string> {
     const { commands } = readBlock('docs/repair.md', block);
-    return this.paste(fillIn(commands, { NS: this.#namespace, NAME: 'etcd', ...values }));
+    return this.paste(fillIn(commands, { NS: this.#namespace, NAME: 'etcd', CONTAINER: 'etcd', ...values }));
   }
 
   async #repeat(command: string, tries: number): Promise<string> {

@@ -71,7 +71,7 @@ export class Page {
   #attempt(block: string, words: Words, { input = '', edit }: FollowOptions = {}): Promise<Outcome> {
     const { namespace, name, etcdctlFlags } = this.#etcd;
     const etcdctl = ['etcdctl', ...etcdctlFlags.map(quote)].join(' ');
-    const filledIn = fillIn(readCommands(block), { NS: namespace, NAME: name, ...words });
+    const filledIn = fillIn(readCommands(block), { NS: namespace, NAME: name, CONTAINER: 'etcd', ...words });
     const commands = filledIn.replaceAll('etcdctl', () => etcdctl);
     return this.#terminal.attempt(edit?.(commands) ?? commands, { input });
   }

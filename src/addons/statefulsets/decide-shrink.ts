@@ -162,7 +162,7 @@ function denyProtectedScaleDown(shrink: Shrink, protector: DeletionProtector): S
     next: [
       ...(shrink.to === 0 ? [] : [removeMembers]),
       [
-        'to keep the PVCs, change the retention policy, then retry',
+        `to keep the PVCs, change the retention policy, also in the chart (${formatRepairLink('update-the-chart-or-the-manifests')}), then retry`,
         `kubectl patch statefulset ${shrink.name} -n ${protector.namespace} --type=merge -p '${policy}'`,
       ],
       buildUnprotectAdvice(protector),

@@ -2,7 +2,7 @@ import type { DenialReason } from '../../decision/denial-reasons.ts';
 import { formatGuardCommand, formatRetryCommand } from '../../decision/messages/guard-command.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { Explanations } from './explanations.ts';
-import { SEE_REPLACEMENT_STEPS } from './replacement.ts';
+import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
 // The texts that `etcd-guard explain` prints for the `reason` values of status conditions.
 
@@ -149,6 +149,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     "deletions can't be checked",
     'Too few members respond with the same member list.',
     "Bring back the unreachable members. The message has each member's response. If all of them time out while their pods are running, check NetworkPolicies first.",
+    LOST_QUORUM_NODES_STEP,
     `To see which members respond now: \`${formatGuardCommand('status -A')}\`.`,
   ],
   SeveralMemberLists: [
@@ -162,6 +163,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'the quorum is lost',
     'Voters respond, but none of them reports a leader. During an election, that is normal for a few seconds.',
     'If this persists, bring back the unreachable members. The message names them.',
+    LOST_QUORUM_NODES_STEP,
   ],
   LeaderUnclear: [
     "deletions can't be checked",
@@ -184,6 +186,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'fewer pods can be deleted, or none',
     'A leader is confirmed, but not every voter is healthy.',
     'Check the members that the message names. It gives the cause for each. A member without a pod counts as down, even if it runs elsewhere.',
+    LOST_NODE_STEP,
     `Replace any member that can't rejoin (${SEE_REPLACEMENT_STEPS}).`,
   ],
   TooFewVoters: [

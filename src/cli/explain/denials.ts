@@ -1,7 +1,7 @@
 import type { DenialReason } from '../../decision/denial-reasons.ts';
 import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
-import { SEE_REPLACEMENT_STEPS } from './replacement.ts';
+import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
 /**
  * One kind of denial, as `etcd-guard explain` prints it: how its message starts, its cause, and the steps to take.
@@ -39,21 +39,24 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'POD has to wait',
       'Nothing is broken. Another member is starting, is being deleted or was just deleted, or its deletion was just allowed. If its pod is not deleted after all, that member counts as healthy again after two minutes.',
       `Retry once that member is healthy. This command waits until POD can be deleted: \`${formatGuardCommand('wait POD -n NS --for=deletable --timeout=5m')}\`.`,
+      `A pod on a lost node stays Terminating. ${LOST_NODE_STEP}`,
     ],
     [
       "… MEMBER doesn't answer",
       "Another member is down, or etcd-guard can't reach it.",
       "Check that member's pod, node and network: `kubectl describe pod MEMBER -n NS`. The pod of MEMBER can be deleted while the other members are healthy.",
+      LOST_NODE_STEP,
     ],
     [
       '… MEMBER is down',
       "Another member's container has exited, can't start or only idles, or its pod waits for a cordoned node.",
       'If the pod waits for a cordoned node, uncordon that node.',
+      LOST_NODE_STEP,
       'If the container has exited, find out why: `kubectl logs MEMBER -n NS`.',
       'If the container has not started, it has no log. Find out why: `kubectl describe pod MEMBER -n NS`.',
       "If the container's command only idles, as in a chart's diagnostic mode, restore etcd's command in the pod template.",
       "If a new pod template fixes the problem, delete that member's pod yourself. A rollout starts at the highest ordinal, and may be blocked before it reaches that pod.",
-      `Replace the member (${SEE_REPLACEMENT_STEPS}) only if the log says that it can't rejoin: its data is lost or damaged, or it was removed from the cluster.`,
+      `On a working node, replace the member (${SEE_REPLACEMENT_STEPS}) only if the log says that it can't rejoin: its data is lost or damaged, or it was removed from the cluster.`,
     ],
     [
       '… MEMBER is not healthy',
@@ -70,13 +73,15 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       '… MEMBER has no pod',
       "etcd lists a member whose pod is gone or is not selected by the EtcdGuard, or that runs outside this namespace's pods.",
       'Unless the pod is about to be created, scale the StatefulSet up again, or compare spec.selector with `kubectl get pods -n NS --show-labels`.',
-      'Remove the member only if it is gone permanently, and `etcdctl endpoint status --cluster` shows that it is not running anywhere: `etcdctl member remove ID`.',
+      LOST_NODE_STEP,
+      'Remove the member only if no pod will run it again, and `etcdctl endpoint status --cluster` shows that it is not running anywhere: `etcdctl member remove ID`.',
       'Members that run elsewhere are not supported. Set spec.suspend: true in the EtcdGuard while the cluster has such members. Do the same to let a tool remove etcd, such as vcluster, which copies pods from a virtual Kubernetes cluster into this one.',
     ],
     [
       '… StatefulSet NAME has updateStrategy Recreate',
       'The StatefulSet creates no pod until all outdated pods are gone, and the quorum needs those pods.',
-      "Set the StatefulSet's updateStrategy to RollingUpdate. Or, if etcd may stop, set spec.suspend: true in the EtcdGuard until all pods are replaced.",
+      `Set the StatefulSet's updateStrategy to RollingUpdate, also in its chart or manifests: ${formatRepairLink('update-the-chart-or-the-manifests')}.`,
+      'Or, if etcd may stop, set spec.suspend: true in the EtcdGuard until all pods are replaced.',
     ],
     ["… MEMBER can't be asked", 'Two pods have the same address.', 'Correct spec.members.addresses of the EtcdGuard.'],
     [
@@ -118,12 +123,13 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'etcd cluster NAME has no leader',
       'An election takes a few seconds. If there is no leader for longer, too few members are running, and etcd accepts no writes.',
       'Bring back the unreachable members. Their pods can be deleted once they are known to be down.',
-      `If they are lost permanently, restore etcd from a surviving member or a snapshot with etcd-guard restore: ${formatRepairLink('the-quorum-is-lost')}.`,
+      LOST_QUORUM_NODES_STEP,
+      `If their nodes work, but their data is lost permanently, restore etcd from a surviving member or a snapshot with etcd-guard restore: ${formatRepairLink('the-quorum-is-lost')}.`,
     ],
     [
       '… Its node NODE is not Ready',
       'While etcd has no leader, a pod on a lost node can be deleted, unless its data would stay on that node or etcd may still be running there. The message says which applies.',
-      'Bring the node back.',
+      LOST_QUORUM_NODES_STEP,
       'Only after that machine has been powered off permanently, declare it out of service. Kubernetes then force-deletes all pods on that node, including those of other workloads, and detaches their volumes: `kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`. etcd-guard then allows the deletion of each etcd pod whose data outlives the pod. Members with data on a hostPath start empty on their new node, and have to be replaced or restored.',
     ],
   ],
@@ -132,6 +138,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       "etcd-guard can't reach etcd cluster NAME",
       "No member responds. Either etcd is down, or the EtcdGuard's connection settings are wrong. If the requests time out although etcd responded earlier, suspect the network.",
       'Check whether the pods are running: `kubectl get pods -n NS`.',
+      LOST_QUORUM_NODES_STEP,
       'If the pods are running but none is Ready, read their logs. If a new pod would fix the problem, use break-glass on one pod. Data on a PVC is kept.',
       `If the pods are Ready, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints. That output omits settings that have their default value.`,
     ],

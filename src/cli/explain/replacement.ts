@@ -7,14 +7,22 @@ import { ON_DELETE_PATCH } from '../../decision/messages/replace-member.ts';
  */
 export const SEE_REPLACEMENT_STEPS = 'steps below';
 
+const WAIT_FOR_NODE = "If a member's node is down, wait for it or bring it back, because it may only be rebooting.";
+
+/** The step for a lost node while the other members have a quorum. */
+export const LOST_NODE_STEP = `${WAIT_FOR_NODE} Only if the node won't come back, and etcd runs as a StatefulSet, replace the member (${SEE_REPLACEMENT_STEPS}).`;
+
+/** The step for lost nodes that have cost etcd its quorum. */
+export const LOST_QUORUM_NODES_STEP = `${WAIT_FOR_NODE} Only if too few nodes come back for a quorum, and etcd runs as a StatefulSet, follow ${formatRepairLink('nodes-are-lost')}.`;
+
 /** The steps to replace a member and its data, for users without docs/repair.md at hand. */
 export const REPLACEMENT_STEPS: readonly string[] = [
-  "These steps delete the member's data. Continue only if the other members are healthy and have a quorum. Otherwise this member may have the last copy.",
-  "If the member's node is lost, power it off. Then: `kubectl delete pod POD -n NS --force --ignore-not-found`.",
+  "These steps are for a StatefulSet, and delete the member's data. Continue only if the other members are healthy and have a quorum. Otherwise this member may have the last copy.",
+  `If the image adds the member by itself, as Bitnami's does, follow ${formatRepairLink('bitnamis-image')} instead. With the steps here, it could rejoin on the old volume.`,
+  "If the member's node is down, wait for it. Only if it won't come back, power it off. Then: `kubectl delete pod POD -n NS --force --ignore-not-found`.",
   `Note the update strategy, and turn rolling updates off, so that no healthy member restarts: \`kubectl patch statefulset NAME -n NS -p '${ON_DELETE_PATCH}'\`.`,
-  'Make new pods start with --initial-cluster-state=existing. If etcd is configured by environment variables: `kubectl set env statefulset/NAME -n NS ETCD_INITIAL_CLUSTER_STATE=existing`.',
+  "Make new pods start with --initial-cluster-state=existing. If a flag or a config file sets that state, change it there. Otherwise, with the name of etcd's container: `kubectl set env statefulset/NAME -n NS -c CONTAINER ETCD_INITIAL_CLUSTER_STATE=existing`.",
   'If the member is the leader, transfer leadership: `etcd-guard handoff POD -n NS --yes`.',
-  `If the image adds the member by itself, as Bitnami's does, a pause would let it rejoin on the old volume. Use the single line in ${formatRepairLink('setups-that-need-other-steps')} instead of the next five steps.`,
   "Note the member's id and peer URL from `etcdctl member list`. Then remove the member: `etcdctl member remove ID`.",
   'Replace the pod, so that no pod with the old template starts on the new volume: `kubectl delete pod POD -n NS --now --ignore-not-found --wait=false`.',
   'Delete its PVC: `kubectl delete pvc PVC -n NS --wait=false`.',
@@ -22,5 +30,6 @@ export const REPLACEMENT_STEPS: readonly string[] = [
   'Add the member with its old name and peer URL. It joins when its container next starts: `etcdctl member add POD --peer-urls=URL`.',
   'Replace one member at a time, and wait until all are healthy in between.',
   `Set the update strategy back only when all members are healthy and all PVCs are Bound, because that restarts the other members: ${formatRepairLink('resume-rolling-updates')}.`,
+  `Before you upgrade etcd or resume GitOps, make the same changes in etcd's chart or manifests: ${formatRepairLink('update-the-chart-or-the-manifests')}.`,
   `Snapshots, TLS, authentication and other cases: ${formatRepairLink('replace-a-member-and-its-volume')}.`,
 ];

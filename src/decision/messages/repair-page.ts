@@ -8,7 +8,7 @@ export const REPAIR_ANCHORS = [
   'only-a-snapshot-has-the-data',
   'nodes-are-lost',
   'replace-a-member-and-its-volume',
-  'setups-that-need-other-steps',
+  'bitnamis-image',
   'resume-rolling-updates',
   'update-the-chart-or-the-manifests',
   'a-member-has-founded-its-own-cluster',

@@ -46,8 +46,9 @@ export function pointToReplacement(names: readonly string[], { pods }: Pick<Evid
 
 function formatCaveats({ needsMemberAdd, needsStateVariable }: ReplacementPlan): string {
   const strategy = `this sets updateStrategy to OnDelete; to set it back, see ${formatRepairLink('resume-rolling-updates')}`;
+  const chart = `then see ${formatRepairLink('update-the-chart-or-the-manifests')}`;
   const haste = "don't split the line, or the image adds the member again on the old volume";
-  const caveats = [...(needsMemberAdd ? [] : [haste]), ...(needsStateVariable ? [strategy] : [])];
+  const caveats = [...(needsMemberAdd ? [] : [haste]), ...(needsStateVariable ? [strategy, chart] : [])];
   return caveats.length === 0 ? '' : ` (${caveats.join('; ')})`;
 }
 

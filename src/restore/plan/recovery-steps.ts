@@ -1,4 +1,5 @@
 /* Tells the user how to get a running pod for each member, which a restore needs. Commands are printed, never run. */
+import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { truncateLine } from '../../text/sanitize.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import type { Cause, LostNode, Unreachable } from './unreachable.ts';
@@ -33,7 +34,10 @@ export interface Recovery {
 }
 
 const OUT_OF_SERVICE_TAINT = 'node.kubernetes.io/out-of-service=nodeshutdown:NoExecute';
-const REPLACE_MEMBER = 'docs/repair.md#replace-a-member-and-its-volume';
+const REPLACE_MEMBER = formatRepairLink('replace-a-member-and-its-volume');
+const PARALLEL_EFFECT = `permanently change podManagementPolicy to Parallel, so that all pods are created at once. That recreates the
+     StatefulSet, and keeps its pods and PVCs`;
+const PARALLEL_PATCH = '{"metadata":{"uid":null,"resourceVersion":null},"spec":{"podManagementPolicy":"Parallel"}}';
 
 export function formatCause(cause: Cause): string {
   switch (cause.kind) {
@@ -104,6 +108,7 @@ function describeRestore(recovery: Recovery, target: Target): string[] {
       : [
           `   If the new members have overwritten the data of ${survivor.pod} by then, restore with --snapshot ${survivor.file} instead.`,
         ]),
+    ...describeChartUpdate(recovery),
   ];
 }
 
@@ -135,8 +140,17 @@ function describeWithoutSource(recovery: Recovery, target: Target): string[] {
       ...describeTaint(unreachable, target),
       `When the pods run, see what their volumes hold:\n     ${target.formatCommand()}`,
     ]),
+    ...describeChartUpdate(recovery),
     '',
     `If that data is lost permanently, restore from a snapshot. This command prints the steps:\n     ${target.formatCommand('--snapshot', 'FILE')}`,
+  ];
+}
+
+function describeChartUpdate({ isParallel }: Recovery): string[] {
+  if (isParallel) return [];
+  return [
+    '',
+    `Before you upgrade etcd or resume GitOps, set podManagementPolicy: Parallel in its chart or manifests too:\n     ${formatRepairLink('update-the-chart-or-the-manifests')}`,
   ];
 }
 
@@ -204,7 +218,7 @@ function describeCommands({ isParallel, survivor }: Recovery, moved: readonly Un
   const save = survivor === null ? [] : [target.formatCommand('--from', survivor.pod, '--save', survivor.file)];
   const effects = [
     ...(survivor === null ? [] : [`save the data of ${survivor.pod}, because new, empty members could outvote it`]),
-    ...(isParallel ? [] : ['recreate the StatefulSet so that it creates all its pods at once, keeping pods and PVCs']),
+    ...(isParallel ? [] : [PARALLEL_EFFECT]),
     ...(listLostNodes(moved).length > 0 ? ["delete etcd's pods on the lost nodes, so that they start elsewhere"] : []),
     ...(moved.some(hasDeadClaims)
       ? ['replace the PVCs named above with empty ones. Their PersistentVolumes are retained']
@@ -223,8 +237,11 @@ function describeCommands({ isParallel, survivor }: Recovery, moved: readonly Un
 function listOrderCommands({ kubectl, name, run }: Target): string[] {
   const file = `${name}-${run}.json`;
   return [
-    `${kubectl} get statefulset ${name} -o json | sed 's/"OrderedReady"/"Parallel"/' >${file}`,
+    `${kubectl} patch statefulset ${name} -p '${PARALLEL_PATCH}' --dry-run=client --show-managed-fields -o json >${file}`,
     `${kubectl} replace --force --cascade=orphan -f ${file}`,
+    // Creating the object made kubectl the manager of every field, which server-side apply would report as conflicts.
+    // This patch puts the old managedFields back. It applies to the new object because the file has no UID or version.
+    `${kubectl} patch statefulset ${name} --type=merge --patch-file ${file}`,
   ];
 }
 

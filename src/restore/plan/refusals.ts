@@ -1,3 +1,4 @@
+import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { ON_DELETE_PATCH } from '../../decision/messages/replace-member.ts';
 import { ExpectedError } from '../../text/error.ts';
 import { truncateLine } from '../../text/sanitize.ts';
@@ -173,7 +174,8 @@ If the restore saved .tar files, run --undo in their directory. Otherwise ${refu
 function formatTemplateChange({ kubectl, name }: Target): string {
   return `Before you change the template, turn off rolling updates, which could restart the last healthy members:
   ${kubectl} patch statefulset ${name} -p '${ON_DELETE_PATCH}'
-After the change, replace the pods one at a time, and run this command again: docs/restore.md#change-the-pod-template`;
+After the change, replace the pods one at a time, and run this command again: docs/restore.md#change-the-pod-template
+Make the same change in etcd's chart or manifests: ${formatRepairLink('update-the-chart-or-the-manifests')}`;
 }
 
 function formatShortage({ pod, freeBytes, neededBytes }: Shortage): string {

@@ -162,6 +162,18 @@ test('docs/repair.md replaces a member by the same commands, in the same order',
   expect(found).toEqual(REPLACEMENT_STEPS.join('\n').match(commands));
 });
 
+test.each([
+  ['POD has to wait', 'replace-a-member-and-its-volume'],
+  ["… MEMBER doesn't answer", 'replace-a-member-and-its-volume'],
+  ['… MEMBER has no pod', 'replace-a-member-and-its-volume'],
+  ['etcd cluster NAME has no leader', 'nodes-are-lost'],
+  ['… Its node NODE is not Ready', 'nodes-are-lost'],
+  ["etcd-guard can't reach etcd cluster NAME", 'nodes-are-lost'],
+])('docs/refused.md leads from "%s", which a lost node causes, to #%s', async (heading, anchor) => {
+  const section = (await read('refused.md')).split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`));
+  expect(section).toContain(`(repair.md#${anchor})`);
+});
+
 // Kubernetes deletes the pods of a deleted Node by itself, and the StatefulSet may not have recreated them yet.
 test('the steps that replace a member tolerate a pod that is already gone', async () => {
   const [section = ''] = /```sh node.+?\n## /s.exec(await read('repair.md')) ?? [];

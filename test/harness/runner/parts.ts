@@ -47,6 +47,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/canaries.test.ts': KUBERNETES,
   'test/e2e/causes.test.ts': [...CONTROLLERS, 'linux'],
   'test/e2e/certificates.test.ts': [...KUBERNETES, 'openssl'],
+  'test/e2e/chart-after-repair.test.ts': [...CONTROLLERS, 'helm', 'helm 3', 'helm 4'],
   'test/e2e/chart.test.ts': ['current kubectl', 'helm'],
   'test/e2e/claims.test.ts': CONTROLLERS,
   'test/e2e/client-certificate.test.ts': KUBERNETES,
@@ -160,6 +161,8 @@ const NIGHTLY = [
   'e2e/trial',
   // It follows two pages for rare setups, and runs none of etcd-guard's code.
   'e2e/without-replicas',
+  // It takes minutes, and runs no etcd-guard.
+  'e2e/chart-after-repair',
 ].map((name) => `test/${name}.test.ts`);
 
 /** The files that this run does not include. */

@@ -207,7 +207,7 @@ async function restoreToOneMember(stage: Stage, survivor: string): Promise<void>
   for (const { metadata, spec } of old) {
     await terminal.follow('aside', { PVC: metadata?.name ?? '', VOLUME: spec?.volumeName ?? '' });
   }
-  await terminal.follow('grow', { CONTAINER: 'etcd' });
+  await terminal.follow('grow');
   await terminal.follow('regrow');
   await awaitHealthyVoters(stage, MEMBERS.length);
   await terminal.follow('resume');
