@@ -373,8 +373,8 @@ story_check_events() {
 # Prints the log line of each denial that the replicas have counted, so without dry runs.
 story_list_logged_denials() {
   story_ask logs -n etcd-guard -l app.kubernetes.io/name=etcd-guard --tail=-1 |
-    awk -v namespace="\"namespace\":\"$story_namespace\"" \
-      '/"msg":"decided"/ && /"decision":"deny"/ && !/"dryRun":true/ && index($0, namespace)'
+    awk -v in_namespace="\"namespace\":\"$story_namespace\"" \
+      '/"msg":"decided"/ && /"decision":"deny"/ && !/"dryRun":true/ && index($0, in_namespace)'
 }
 
 # Reads log lines of denials, and prints their numbers as promtool prints the result of story_query.
@@ -383,7 +383,7 @@ story_count_denials() {
     awk '{ count[$0]++ } END { for (labels in count) print labels, "=>", count[labels] }' | sort
 }
 
-# story_query_prometheus story_ask|story_run
+# story_query_prometheus story_ask|story_run: runs story_query in Prometheus' pod, with that function as kubectl.
 story_query_prometheus() {
   "$1" exec -n etcd-guard deployment/prometheus -- promtool query instant http://127.0.0.1:9090 "$story_query"
 }
@@ -407,20 +407,22 @@ story_check_prometheus() {
   story_run rollout status -n etcd-guard deployment/prometheus --timeout="${story_timeout}s"
   denials="$(story_list_logged_denials)" || story_fail "the logs of etcd-guard can't be read"
   read -r own retries < <(
-    awk -v controller="$controller" 'NF { count[index($0, controller) > 0]++ } END { print count[0] + 0, count[1] + 0 }' \
-      <<<"$denials"
+    awk -v controller="$controller" '
+      index($0, controller) { retries++; next }
+      NF { own++ }
+      END { print own + 0, retries + 0 }' <<<"$denials"
   )
   [ "$own" -eq "$story_denials" ] ||
     story_fail "$story_denials commands were denied, but the replicas have logged $own such denials"
   story_until 'Prometheus' story_prometheus_counts "$(story_count_denials <<<"$denials")"
   story_query_prometheus story_run
-  story_say "as in the replicas' logs: $own for the commands above, $retries for the rolling restart, which retries"
+  story_say "the replicas have logged the same denials:" \
+    "$own for the commands above, and $retries for the StatefulSet controller"
 }
 
 story_print_query_url() {
-  printf 'http://127.0.0.1:9090/graph?g0.expr=%s\n' "$(
-    sed 's/ /%20/g; s/"/%22/g; s/(/%28/g; s/)/%29/g; s/,/%2C/g; s/=/%3D/g; s/>/%3E/g; s/{/%7B/g; s/}/%7D/g' <<<"$story_query"
-  )"
+  local encode='s/ /%20/g; s/"/%22/g; s/(/%28/g; s/)/%29/g; s/,/%2C/g; s/=/%3D/g; s/>/%3E/g; s/{/%7B/g; s/}/%7D/g'
+  printf 'http://127.0.0.1:9090/graph?g0.expr=%s\n' "$(sed "$encode" <<<"$story_query")"
 }
 
 # --- the whole walkthrough ---

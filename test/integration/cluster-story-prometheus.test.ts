@@ -12,6 +12,7 @@ import {
 } from '../harness/guard/guard-process.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { startPrometheus, type Prometheus } from '../harness/programs/prometheus.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
 
 const QUERY = 'sum by (operation, reason) (etcdguard_denials_total{namespace="etcd"}) > 0';
 const DELETIONS = '{operation="delete", reason="Unverifiable"}';
@@ -68,7 +69,7 @@ async function runStep({ replicas, prometheus, deniedCommands, timeoutS = 120 }:
       case "$1" in
         apply) test -f "$3" ;;
         logs) cat '${logs}' ;;
-        exec) promtool query instant '${prometheus.url}' "\${!#}" ;;
+        exec) '${requireBinary('promtool')}' query instant '${prometheus.url}' "\${!#}" ;;
       esac
     }
     root='${ROOT}' kubectl=(answer) story_timeout=${timeoutS}
@@ -97,7 +98,7 @@ test('sums the denials over the replicas, and prints the address of that query',
   expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
   expect(stdout).toContain('$ kubectl apply -f deploy/example-prometheus.yaml\n');
   expect(listCounts(stdout)).toEqual([`${DELETIONS} => 2`, `${EVICTIONS} => 1`]);
-  expect(stdout).toContain('2 for the commands above, 1 for the rolling restart');
+  expect(stdout).toContain('2 for the commands above, and 1 for the StatefulSet controller');
   const address = stdout.split('\n').at(-1) ?? '';
   expect(address).toMatch(/^[\w:/.?=%]+$/);
   expect(new URL(address).searchParams.get('g0.expr')).toBe(QUERY);
