@@ -1,5 +1,6 @@
 import type { CoreV1EventList } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
+import { parseTrialRecord } from '../../../src/kubernetes/guards/trial-record.ts';
 import { MEMBERS } from '../../driver/etcd.ts';
 import { getName, getNode } from '../../driver/pods.ts';
 import { kubectl, run } from '../../driver/programs.ts';
@@ -21,6 +22,13 @@ async function readKept({ cluster, etcd }: Stage) {
   const path = `/apis/etcd-guard.io/v1alpha1/namespaces/${etcd.namespace}/etcdguards`;
   const { items } = await cluster.request<EtcdGuardList>('GET', path);
   return { values, guards: items.map(({ metadata, spec }) => ({ uid: metadata.uid, spec })) };
+}
+
+/** Returns the operations of all requests in the record of the trial. */
+async function listTrialOperations({ cluster, etcd }: Stage): Promise<readonly string[]> {
+  const path = `/apis/etcd-guard.io/v1alpha1/namespaces/${etcd.namespace}/etcdguards/etcd`;
+  const { wouldDeny = [], wouldTransfer } = parseTrialRecord(await cluster.request<unknown>('GET', path)) ?? {};
+  return [...wouldDeny, wouldTransfer].flatMap((tally) => tally?.operations ?? []).map(({ operation }) => operation);
 }
 
 /** Counts etcd-guard's leadership transfers in this etcd, by the replicas' counters and by the Events. */
@@ -72,8 +80,7 @@ async function disruptInAuditMode(stage: Stage): Promise<void> {
   assert.deepEqual(listReplicas(), replicas, 'a replica was replaced, and its counters are lost');
   assert.deepEqual(await countTransfers(stage), { counted: 0, events: 0 }, 'etcd-guard transferred leadership');
   await waitUntil("the trial has the drain's eviction and the rollout's deletion apart", async () => {
-    const path = 'jsonpath={.items[*].status.trial..operation}';
-    const operations = (await kubectl('get', 'etcdguards', '-n', etcd.namespace, '-o', path)).split(' ');
+    const operations = await listTrialOperations(stage);
     return operations.includes('Eviction') && operations.includes('Deletion');
   });
 }
