@@ -172,6 +172,8 @@ async function countRequests(verb: 'GET' | 'PUT'): Promise<number> {
   return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
 }
 
+// The tests that count writes come first, because the API server counts those of all EtcdGuards.
+
 test(
   'with the CRD of 0.5.0, the report says that there is no record, and nothing is written in a loop',
   async () => {
@@ -190,6 +192,27 @@ test(
     expect(writes).toBeGreaterThan(0);
     expect((await countRequests('PUT')) - writes).toBeLessThanOrEqual(2);
     await watchUntil(null);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  'with the CRD of 0.6.0, the requests are of an unknown kind, and retries are neither counted nor written',
+  async () => {
+    await startTrial('pruned', { ...totalsOnly, program });
+    await forbidTransfers('pruned');
+    await replaceLeader('pruned', JOB);
+    await evictInVain('pruned', 'etcd-0');
+    await expect.poll(() => readRows('pruned'), POLL).toEqual(['unknown 2 kubernetes-admin']);
+
+    const writes = await countRequests('PUT');
+    let retries = 0;
+    const retry = () => evictInVain('pruned', 'etcd-0').then(() => (retries += 1));
+    // The recorder may write every 2 s.
+    await expect.poll(retry, { ...POLL, interval: 2_500 }).toBe(10);
+    // The recorder may renew a time, and the Lease holder the status of each of the two EtcdGuards.
+    expect((await countRequests('PUT')) - writes).toBeLessThanOrEqual(3);
+    expect(await readRows('pruned')).toEqual(['unknown 2 kubernetes-admin']);
   },
   TIMEOUT_MS,
 );
@@ -287,27 +310,6 @@ test(
     expect(await readRecord('callers')).toMatchObject({
       wouldDeny: [{ kind: 'Pod', reason: 'LeaderProtected', count: 2, lastCaller: 'alice' }],
     });
-  },
-  TIMEOUT_MS,
-);
-
-test(
-  'with the CRD of 0.6.0, the requests are of an unknown kind, and retries are neither counted nor written',
-  async () => {
-    await startTrial('pruned', { ...totalsOnly, program });
-    await forbidTransfers('pruned');
-    await replaceLeader('pruned', JOB);
-    await evictInVain('pruned', 'etcd-0');
-    await expect.poll(() => readRows('pruned'), POLL).toEqual(['unknown 2 kubernetes-admin']);
-
-    const writes = await countRequests('PUT');
-    let retries = 0;
-    const retry = () => evictInVain('pruned', 'etcd-0').then(() => (retries += 1));
-    // The recorder may write every 2 s.
-    await expect.poll(retry, { ...POLL, interval: 2_500 }).toBe(10);
-    // The Lease holder and the recorder may each renew a time.
-    expect((await countRequests('PUT')) - writes).toBeLessThanOrEqual(3);
-    expect(await readRows('pruned')).toEqual(['unknown 2 kubernetes-admin']);
   },
   TIMEOUT_MS,
 );
