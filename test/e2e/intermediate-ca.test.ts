@@ -85,7 +85,10 @@ test("auto-protect finds etcd, only the leader's deletion is denied, and Prometh
 
   const leader = await etcd.waitForLeader();
   const denied = await api.kubectl('delete', 'pod', leader.name, '--wait=false');
-  expect(denied).toMatchObject({ exitCode: 1, stderr: expect.stringMatching(/denied the request: .*leader/) });
+  expect(denied).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining(`denied the request: ${leader.name} leads etcd cluster`),
+  });
 
   const [follower] = await etcd.listFollowers();
   const allowed = await api.kubectl('delete', 'pod', follower?.name ?? '', '--wait=false');

@@ -8,7 +8,7 @@ import { connectKubernetes } from '../../src/kubernetes/api/client.ts';
 import { CERTIFICATE_PHRASES, REJECTED_CERTIFICATES_LINK } from '../../src/text/certificate-problem.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { etcdEnvironment, startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
-import { runProgram } from '../harness/guard/command-line.ts';
+import { runCommand, runProgram } from '../harness/guard/command-line.ts';
 import { guardFile } from '../harness/guard/guard-process.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { CERTIFICATE_LAYOUTS } from '../harness/network/certificate-layouts.ts';
@@ -65,8 +65,8 @@ function toVerdict({ exitCode, stderr }: { readonly exitCode?: number | undefine
 }
 
 /** Returns null if `status` succeeds, the problem if it names one and gives no wrong advice, or else its output. */
-async function runStatus(args: readonly string[], environment = {}): Promise<string | null> {
-  const { exitCode, stdout, stderr } = await runProgram(['status', ...args], environment);
+async function runStatus(args: readonly string[], run = runCommand, environment = {}): Promise<string | null> {
+  const { exitCode, stdout, stderr } = await run(['status', ...args], environment);
   if (exitCode === 0) return null;
   const output = `${stdout}${stderr}`.replaceAll(/\s+/g, ' ');
   if (!output.includes(REJECTED_CERTIFICATES_LINK) || /use-system-ca|Is it up/.test(output)) return output;
@@ -75,7 +75,7 @@ async function runStatus(args: readonly string[], environment = {}): Promise<str
   return kind ?? output;
 }
 
-describe.for(LAYOUTS)('with $title', (layout) => {
+describe.for(LAYOUTS.map((layout) => [layout.title, layout] as const))('with %s', ([, layout]) => {
   const { name, go, problem } = layout;
   const outcome = `${go} it, and etcd-guard ${problem === null ? 'accepts it' : `reports ${problem}`}`;
 
@@ -106,7 +106,7 @@ describe.for(LAYOUTS)('with $title', (layout) => {
       metadata: { name: 'etcd', namespace: 'default' },
       spec: { members: { addresses: { 'etcd-0': `127.0.0.1:${port}` }, tls: { caFile, serverName: 'localhost' } } },
     });
-    expect(await runStatus([`--guards=${await write('guards.yaml', guard)}`])).toBe(problem);
+    expect(await runStatus([`--guards=${await write('guards.yaml', guard)}`], runProgram)).toBe(problem);
   });
 });
 
@@ -156,7 +156,7 @@ describe('an API server whose CA bundle has only an intermediate', () => {
     const kubeconfig = await writeProxyKubeconfig('https', proxy);
     expect(await compare(kubeconfig)).toEqual({ kubectl: 'accepts', problem: 'UnknownCa' });
     const NODE_EXTRA_CA_CERTS = await root.writeTo(directory.path, 'root.crt');
-    expect(await runStatus([kubeconfig], { NODE_EXTRA_CA_CERTS })).toBeNull();
+    expect(await runStatus([kubeconfig], runProgram, { NODE_EXTRA_CA_CERTS })).toBeNull();
   });
 
   test('is reached with a client certificate from a credential plugin', async () => {
@@ -177,6 +177,15 @@ describe('an API server whose CA bundle has only an intermediate', () => {
     const connection = await connectKubernetes(access);
     onTestFinished(() => connection.close());
     expect(await connection.readMinorVersion(20_000)).toBeGreaterThan(0);
+  });
+
+  test('is not reached if a damaged certificate comes first, which kubectl skips', async () => {
+    const damaged = root.cert.replace(/\n.{64}\n/, '\n');
+    const bundle = await write('damaged.crt', `${damaged}\n${intermediate.cert}`);
+    expect(await compare(await writeKubeconfig({ 'certificate-authority': bundle }))).toEqual({
+      kubectl: 'accepts',
+      problem: expect.stringContaining("can't use the CA bundle for the API server: it does not begin with a valid"),
+    });
   });
 
   test('is not reached with a client key of 1,024 bits, which kubectl uses', async () => {

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { Agent, type OutgoingHttpHeaders } from 'node:http';
 import { Agent as TlsAgent, type AgentOptions, type RequestOptions } from 'node:https';
 import { isIP } from 'node:net';
@@ -224,6 +225,17 @@ function asApiError(error: unknown): ApiError {
   return new ApiError('unreachable', `no credentials for the API server: ${why}`);
 }
 
+/** OpenSSL stops reading a bundle at the first broken certificate, and would then report only an unknown CA. */
+function checkCaBundle({ ca, rejectUnauthorized = true }: AgentOptions): void {
+  if (typeof ca !== 'string' || ca === '' || !rejectUnauthorized) return;
+  try {
+    void new X509Certificate(ca);
+  } catch {
+    const why = 'it does not begin with a valid PEM certificate (-----BEGIN CERTIFICATE-----)';
+    throw new ApiError('certificate', `can't use the CA bundle for the API server: ${why}`);
+  }
+}
+
 /** How long an idle connection is kept. The API server would close it after 90 s, and load balancers after 60 s. */
 const IDLE_TIMEOUT_MS = 50_000;
 
@@ -232,6 +244,7 @@ async function createAgent(
   { server, proxy }: Pick<ResolvedConfig, 'server' | 'proxy'>,
   { servername, ...tls }: AgentOptions,
 ): Promise<Agent> {
+  checkCaBundle(tls);
   const options: AgentOptions = {
     ...tls,
     // Otherwise each new connection would parse the certificates again.
