@@ -92,7 +92,7 @@ test("auto-protect finds etcd, only the leader's deletion is denied, and Prometh
 
   const [follower] = await etcd.listFollowers();
   const allowed = await api.kubectl('delete', 'pod', follower?.name ?? '', '--wait=false');
-  expect(allowed).toMatchObject({ exitCode: 0, stderr: '' });
+  expect(allowed).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('2 healthy voters remain') });
 
   // Some versions of the API server ask twice before they pass a denial on.
   const [counted] = await prometheus.waitFor(DENIALS, ([sample]) => (sample?.value ?? 0) > 0);
