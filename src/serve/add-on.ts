@@ -10,7 +10,7 @@ import type { Mode } from '../webhook/admission/mode.ts';
 import type { CheckOperator } from '../webhook/admission/operator-lookup.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { RecordIncident } from '../webhook/admission/trial-incident.ts';
-import type { Adviser } from '../webhook/admission/validation-webhook.ts';
+import type { Adviser } from '../webhook/admission/advice-webhook.ts';
 import type { WriteContext, ReconcileHook } from '../status/reconcile-hook.ts';
 import type { StatusSource } from '../status/observation.ts';
 import type { Backend } from './backend.ts';

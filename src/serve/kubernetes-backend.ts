@@ -1,5 +1,5 @@
 import { createTimeBudget } from '../webhook/admission/deadline.ts';
-import { createValidationWebhook } from '../webhook/admission/validation-webhook.ts';
+import { createAdviceWebhook } from '../webhook/admission/advice-webhook.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { RecordIncident } from '../webhook/admission/trial-incident.ts';
 import { connectOrThrow, NO_CONFIG_HINT } from '../cli/guards/from-kubernetes.ts';
@@ -85,7 +85,7 @@ export async function openKubernetesBackend(
   const readMinorVersion = (): Promise<number> => api.readMinorVersion(API_TIMEOUT_MS);
   const controllers = createControllers({ ...addOnContext, running: runningAddOns, namespace, readMinorVersion });
   const status = createStatusSource(api, createReader, controllers.listGuards, webhookConfiguration);
-  const validationWebhook = createValidationWebhook(
+  const adviceWebhook = createAdviceWebhook(
     runningAddOns.flatMap(({ advise }) => advise ?? []),
     validateGuard,
   );
@@ -93,7 +93,7 @@ export async function openKubernetesBackend(
     source,
     checkOperator,
     extraHandlers: new Map(
-      [...runningAddOns, validationWebhook].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),
+      [...runningAddOns, adviceWebhook].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),
     ),
     recordEvent,
     recordIncident,

@@ -7,7 +7,7 @@ import { createLogger } from '../../src/telemetry/logger.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { openTraces } from '../../src/serve/traces.ts';
-import { createValidationWebhook } from '../../src/webhook/admission/validation-webhook.ts';
+import { createAdviceWebhook } from '../../src/webhook/admission/advice-webhook.ts';
 
 /** Returns the warnings for a write of this object, with one add-on and these arguments of `serve`. */
 export async function getAdvice(
@@ -41,7 +41,7 @@ export async function getAdvice(
   await running.close?.();
   const request = { uid: 'one', operation: 'CREATE', object };
   const review = { apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', request };
-  const { handle } = createValidationWebhook(running.advise ? [running.advise] : [], () => []);
+  const { handle } = createAdviceWebhook(running.advise ? [running.advise] : [], () => []);
   const { body } = await handle(review, { timeoutMs: 2_000, arrivedAtMs: 0 });
   expect(body).toMatchObject({ response: { uid: 'one', allowed: true } });
   return Object(body).response.warnings;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { validateGuard } from '../../../src/kubernetes/guards/validate-guard.ts';
 import { toSingleLine } from '../../../src/text/sanitize.ts';
-import { createValidationWebhook } from '../../../src/webhook/admission/validation-webhook.ts';
+import { createAdviceWebhook } from '../../../src/webhook/admission/advice-webhook.ts';
 import { guardObject } from '../../fakes/kubernetes-objects.ts';
 import { FULL_SPEC, INVALID_SPECS, UNMEETABLE_SPECS } from './guard-resource-specs.ts';
 
@@ -15,7 +15,7 @@ interface Response {
 async function write(object: object, oldObject: object | null = null): Promise<Response> {
   const request = { uid: 'one', operation: oldObject ? 'UPDATE' : 'CREATE', object, oldObject };
   const review = { apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', request };
-  const { handle } = createValidationWebhook([], validateGuard);
+  const { handle } = createAdviceWebhook([], validateGuard);
   const { body } = await handle(review, { timeoutMs: 2_000, arrivedAtMs: 0 });
   return Object(body).response;
 }

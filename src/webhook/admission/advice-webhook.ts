@@ -24,7 +24,7 @@ interface ValidationResult {
  * CEL rules in the CRD can't replace this webhook. Older API servers either ignore the rules, or also apply them to
  * status updates, which blocks the status of an invalid stored object.
  */
-export function createValidationWebhook(advisers: readonly Adviser[], validate: Validator) {
+export function createAdviceWebhook(advisers: readonly Adviser[], validate: Validator) {
   const handle = createReviewHandler<ValidationResult>({
     parse(_uid, request) {
       const object = parseAnyObject(request['object']);
