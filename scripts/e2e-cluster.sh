@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the scenarios of test/cluster on a throwaway cluster. `--help` lists them, and shows how to prepare the cluster.
+# Runs test/cluster/operations on a throwaway cluster. `--help` lists the scenarios, and shows how to prepare the cluster.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
@@ -7,4 +7,4 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
 . "$root/scripts/lib/setup.sh"
 
 setup_node </dev/null || exit 1
-exec node "$root/test/cluster/main.ts" "$@"
+exec node "$root/test/cluster/operations/main.ts" "$@"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs test/repairs on a throwaway cluster. --help lists the scenarios and the variables.
+# Runs test/cluster/repairs on a throwaway cluster. --help lists the scenarios and the variables.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
@@ -7,4 +7,4 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
 . "$root/scripts/lib/setup.sh"
 
 setup_node || exit 1
-exec node "$root/test/repairs/main.ts" "$@"
+exec node "$root/test/cluster/repairs/main.ts" "$@"

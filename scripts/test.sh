@@ -224,7 +224,7 @@ count() {
 }
 
 list_shell_scripts() {
-  find scripts .ci src/restore test/nodes -type f | while read -r file; do
+  find scripts .ci src/restore test/cluster/nodes -type f | while read -r file; do
     case "$(head -n 1 "$file")" in '#!'*bash | '# shellcheck shell='*) printf '%s\n' "$file" ;; esac
   done
 }

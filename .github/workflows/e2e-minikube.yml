@@ -1,4 +1,4 @@
-# The demo, and the scenarios of test/cluster, test/repairs and test/restore-judge, on minikube and on kind.
+# The demo, and the scenarios of test/cluster that need no node to be stopped, on minikube and on kind.
 # minikube, kind, kubectl, Helm and docker are part of the runner's image.
 name: Demo on a cluster
 
@@ -24,9 +24,6 @@ on:
       - scripts/uninstall.sh
       - src/**
       - test/cluster/**
-      - test/driver/**
-      - test/repairs/**
-      - test/restore-judge/**
   schedule:
     - cron: '17 4 * * *'
   workflow_dispatch:
@@ -133,12 +130,12 @@ jobs:
           # kind waits only for the control plane.
           kubectl wait nodes --all --for=condition=Ready --timeout=3m
           kind load docker-image --name e2e "$IMAGE"
-      - name: Run the scenarios of test/cluster
+      - name: Run the scenarios of test/cluster/operations
         if: matrix.part.cluster
         env:
           SCENARIOS: ${{ matrix.part.cluster }}
         run: scripts/e2e-cluster.sh --context "$(kubectl config current-context)" $SCENARIOS
-      - name: Run the scenarios of test/repairs
+      - name: Run the scenarios of test/cluster/repairs
         if: matrix.part.repairs
         env:
           SCENARIOS: ${{ matrix.part.repairs }}

@@ -1,4 +1,4 @@
-# Drains, rollouts and lost nodes on kind, each night (test/nodes/README.md).
+# Drains, rollouts and lost nodes on kind, each night (test/cluster/nodes/README.md).
 # kind, kubectl, Helm and docker are part of the runner's image.
 name: Several nodes
 
@@ -45,7 +45,7 @@ jobs:
         run: |
           # The default limits are too low for six kubelets.
           sudo sysctl fs.inotify.max_user_instances=512 fs.inotify.max_user_watches=524288
-          kind create cluster --name nodes --config test/nodes/kind.yaml --wait 3m
+          kind create cluster --name nodes --config test/cluster/nodes/kind.yaml --wait 3m
           # kind waits only for the control plane.
           kubectl wait nodes --all --for=condition=Ready --timeout=3m
       - name: Build and load the image
@@ -55,7 +55,7 @@ jobs:
           kind load docker-image --name nodes "$image"
       - name: Run the scenarios
         env:
-          NODE_COMMAND: test/nodes/kind-node.sh
+          NODE_COMMAND: test/cluster/nodes/kind-node.sh
           SCENARIOS: ${{ matrix.part.nodes }}
         run: npm run nodes -- --context kind-nodes $SCENARIOS
       - name: Show the logs

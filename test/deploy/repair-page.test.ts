@@ -1,4 +1,4 @@
-// test/repairs and test/nodes run the blocks of docs/repair.md on a whole cluster. These tests need no cluster.
+// The suites in test/cluster run the blocks of docs/repair.md on a whole cluster. These tests need no cluster.
 import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { readPage } from '../harness/docs/installation-pages.ts';
@@ -8,12 +8,12 @@ const BLOCKS = [...readPage('docs/repair.md').matchAll(/^( *)```(?:sh )?(\w*)\n(
   .filter(({ name }) => name !== 'text');
 
 test('each block of the page is run on a cluster', () => {
-  const scenarios = readdirSync(new URL('../repairs/scenarios', import.meta.url));
+  const scenarios = readdirSync(new URL('../cluster/repairs/scenarios', import.meta.url));
   const files = [
-    ...scenarios.map((name) => `test/repairs/scenarios/${name}`),
-    'test/repairs/install.ts',
-    'test/repairs/page.ts',
-    'test/nodes/scenarios/repairs.ts',
+    ...scenarios.map((name) => `test/cluster/repairs/scenarios/${name}`),
+    'test/cluster/repairs/install.ts',
+    'test/cluster/repairs/page.ts',
+    'test/cluster/nodes/scenarios/repairs.ts',
     'test/e2e/chart-after-repair.test.ts',
   ];
   const run = files.flatMap(

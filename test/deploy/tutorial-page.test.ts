@@ -1,4 +1,4 @@
-// test/cluster runs the blocks of docs/tutorial.md on a whole cluster. These tests need no cluster.
+// test/cluster/operations runs the blocks of docs/tutorial.md on a whole cluster. These tests need no cluster.
 import { expect, test } from 'vitest';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
@@ -13,7 +13,7 @@ test("the tutorial installs with the README's command", () => {
 });
 
 test("the cluster test runs every named block, in the page's order", () => {
-  const pasted = readPage('test/cluster/scenarios/tutorial.ts').match(/(?<= follow\(stage, ')[a-z]+/g);
+  const pasted = readPage('test/cluster/operations/scenarios/tutorial.ts').match(/(?<= follow\(stage, ')[a-z]+/g);
   expect(pasted).toEqual(BLOCKS.map(({ name }) => name).filter((name) => name !== ''));
 });
 

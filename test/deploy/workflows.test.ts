@@ -4,9 +4,9 @@ import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
-import { SCENARIOS as CLUSTER } from '../cluster/scenarios/all.ts';
-import { SCENARIOS as NODES } from '../nodes/scenarios/all.ts';
-import { SCENARIOS as REPAIRS } from '../repairs/scenarios/all.ts';
+import { SCENARIOS as CLUSTER } from '../cluster/operations/scenarios/all.ts';
+import { SCENARIOS as NODES } from '../cluster/nodes/scenarios/all.ts';
+import { SCENARIOS as REPAIRS } from '../cluster/repairs/scenarios/all.ts';
 import { ROOT } from './manifests.ts';
 
 const FOLDER = join(ROOT, '.github/workflows');

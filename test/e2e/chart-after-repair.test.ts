@@ -9,7 +9,7 @@ import { REPLACEMENT_STEPS } from '../../src/cli/explain/replacement.ts';
 import { Kubectl } from '../../src/restore/io/kubectl.ts';
 import { LOCK_ANNOTATION } from '../../src/restore/plan/record.ts';
 import { formatRecovery } from '../../src/restore/plan/recovery-steps.ts';
-import { fillIn, findPrintedBlocks, readBlock } from '../driver/terminal.ts';
+import { fillIn, findPrintedBlocks, readBlock } from '../cluster/driver/terminal.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';

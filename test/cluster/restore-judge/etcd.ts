@@ -18,7 +18,7 @@ export interface Variant {
 }
 
 const readManifest = (name: string): string =>
-  readFileSync(new URL(`../../deploy/etcd/${name}`, import.meta.url), 'utf8').replaceAll('  namespace: etcd\n', '');
+  readFileSync(new URL(`../../../deploy/etcd/${name}`, import.meta.url), 'utf8').replaceAll('  namespace: etcd\n', '');
 
 function chooseImage(): Partial<V1Container> {
   const image = process.env['ETCD_IMAGE'];

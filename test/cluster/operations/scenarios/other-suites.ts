@@ -17,13 +17,13 @@ export const OTHER_SUITES: readonly Scenario[] = [
     purpose: 'all scenarios of scripts/e2e-repairs.sh',
     installation: CHART,
     needsPolicies: true,
-    run: () => runSuite('test/repairs/main.ts'),
+    run: () => runSuite('test/cluster/repairs/main.ts'),
   },
   {
     name: 'judge',
-    purpose: 'one seed of test/restore-judge for each fault',
+    purpose: 'one seed of test/cluster/restore-judge for each fault',
     installation: CHART,
     needsPolicies: true,
-    run: () => runSuite('test/restore-judge/main.ts', '--seeds', '1-6'),
+    run: () => runSuite('test/cluster/restore-judge/main.ts', '--seeds', '1-6'),
   },
 ];

@@ -9,7 +9,7 @@ import { Sites } from './site.ts';
 
 const USAGE = `npm run judge -- [--context NAME] --seeds 1-30 [--parallel 2] [--command 'scripts/restore.sh NS NAME']
 npm run judge -- [--context NAME] --measure ${[...MEASUREMENTS.keys()].join(',')} [--command ...]
-It needs a throwaway cluster: see test/restore-judge/README.md.`;
+It needs a throwaway cluster: see test/cluster/restore-judge/README.md.`;
 
 interface Scenario {
   readonly name: string;

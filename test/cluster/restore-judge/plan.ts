@@ -1,4 +1,4 @@
-import { Dice } from '../chaos/dice.ts';
+import { Dice } from '../../chaos/dice.ts';
 import { MEMBERS } from '../driver/etcd.ts';
 
 const FAULTS = ['guardStops', 'killed', 'podDeleted', 'secondRun', 'volumeFills', 'appliedAgain'] as const;

@@ -1,9 +1,9 @@
 import type { V1Pod } from '@kubernetes/client-node';
-import type { Mode } from '../../src/webhook/admission/mode.ts';
+import type { Mode } from '../../../src/webhook/admission/mode.ts';
 import { kubectl, run } from '../driver/programs.ts';
 import { defer, runInNestedScope } from '../driver/scope.ts';
 import { waitUntil } from '../driver/wait.ts';
-import { readBlocks } from '../harness/docs/installation-pages.ts';
+import { readBlocks } from '../../harness/docs/installation-pages.ts';
 import type { Stage } from './scenario.ts';
 
 const HEADINGS = { enforce: 'Switch to enforcing', audit: 'Switch back to audit mode' };

@@ -1,4 +1,4 @@
-import packageJson from '../../package.json' with { type: 'json' };
+import packageJson from '../../../package.json' with { type: 'json' };
 import { addToPath, findProgram, quote } from '../driver/context.ts';
 import { UsageError } from '../driver/suite.ts';
 

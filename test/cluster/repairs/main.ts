@@ -25,7 +25,7 @@ Environment:
   CHECKOUT      another checkout, whose scripts/restore.sh is tested
   KEEP_LOG      if set, the logs are also kept after a success
 
-It needs a throwaway cluster with etcd-guard: see test/repairs/README.md.
+It needs a throwaway cluster with etcd-guard: see test/cluster/repairs/README.md.
 Exit code: 0 if all repairs worked, 1 if one did not, 2 for wrong usage.`;
 
 async function plan(args: string[]): Promise<Plan> {

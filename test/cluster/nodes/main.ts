@@ -11,7 +11,7 @@ import { SCENARIOS } from './scenarios/all.ts';
 const USAGE = `npm run nodes -- --context NAME [--times N] [SCENARIO...]
 
 It drains and powers off the nodes of that cluster, so use a throwaway one.
-NODE_COMMAND names the command that stops and starts a node: see test/nodes/README.md.
+NODE_COMMAND names the command that stops and starts a node: see test/cluster/nodes/README.md.
 
 Scenarios (by default, all):
 ${SCENARIOS.map(({ name }) => `  ${name}`).join('\n')}`;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import type { TrialReport } from '../../../src/cli/status/trial.ts';
+import type { TrialReport } from '../../../../src/cli/status/trial.ts';
 import { MEMBERS } from '../../driver/etcd.ts';
 import { getNode } from '../../driver/pods.ts';
 import { kubectl, QUIET, run } from '../../driver/programs.ts';
 import { waitUntil } from '../../driver/wait.ts';
-import { readBlocks } from '../../harness/docs/installation-pages.ts';
+import { readBlocks } from '../../../harness/docs/installation-pages.ts';
 import { awaitOldVolumesGone } from '../drain.ts';
 import { inAuditMode } from '../mode.ts';
 import { awaitHealthyVoters, requestDeletion } from '../protection.ts';

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Stops and starts a node of kind, as NODE_COMMAND of `npm run nodes`.
 #
-#   test/nodes/kind-node.sh NODE kill|start|cut|join
+#   test/cluster/nodes/kind-node.sh NODE kill|start|cut|join
 #
 # A node of kind is a Docker container of the same name.
 set -euo pipefail

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { until, type UntilOptions } from '../harness/processes/until.ts';
+import { until, type UntilOptions } from '../../harness/processes/until.ts';
 import { getScope, log } from './scope.ts';
 
 /** Longer than the kubelet's longest back-off. It only ends a wait that would be endless. */

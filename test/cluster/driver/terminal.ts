@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../../harness/docs/installation-pages.ts';
 import { Invocation, type Outcome, type RunOptions } from './programs.ts';
 import { getScope } from './scope.ts';
 

@@ -1,6 +1,6 @@
 import type { CoreV1EventList } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
-import { parseTrialRecord } from '../../../src/kubernetes/guards/trial-record.ts';
+import { parseTrialRecord } from '../../../../src/kubernetes/guards/trial-record.ts';
 import { MEMBERS } from '../../driver/etcd.ts';
 import { getName, getNode } from '../../driver/pods.ts';
 import { kubectl, run } from '../../driver/programs.ts';
