@@ -31,7 +31,7 @@ const PORTS_ONLY: Readonly<Record<string, RegExp>> = {
 
 /** Tests of add-ons that stand with those on a real API server, or that race against the core. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
-  'e2e/control-plane-manifests.test.ts': 'addons/discovery',
+  'integration/control-plane-manifests.test.ts': 'addons/discovery',
   'e2e/locks.test.ts': 'addons/locks',
   'kubernetes/guards/ledger-races.test.ts': 'addons/claims',
 };

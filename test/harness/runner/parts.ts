@@ -37,7 +37,7 @@ const CONTROLLERS = [...KUBERNETES, 'kube-controller-manager'];
 
 /** The real parts that each file of tests needs; files that need none are not named. */
 export const NEEDS: Readonly<Record<string, readonly string[]>> = {
-  'test/e2e/access-components.test.ts': ['current kubectl'],
+  'test/integration/access-manifests.test.ts': ['current kubectl'],
   'test/e2e/admission-policies.test.ts': [...CONTROLLERS, 'current kubectl'],
   'test/e2e/advice.test.ts': [...CONTROLLERS, 'jq', 'openssl'],
   'test/e2e/audit-requests.test.ts': [...CONTROLLERS, 'helm', 'history'],
@@ -48,12 +48,12 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/causes.test.ts': [...CONTROLLERS, 'linux'],
   'test/e2e/certificates.test.ts': [...KUBERNETES, 'openssl'],
   'test/e2e/chart-after-repair.test.ts': [...CONTROLLERS, 'helm', 'helm 3', 'helm 4'],
-  'test/e2e/chart.test.ts': ['current kubectl', 'helm'],
+  'test/integration/chart.test.ts': ['current kubectl', 'helm'],
   'test/e2e/claims.test.ts': CONTROLLERS,
   'test/e2e/client-certificate.test.ts': KUBERNETES,
   'test/e2e/cluster-mode.test.ts': CONTROLLERS,
   'test/e2e/command-line.test.ts': KUBERNETES,
-  'test/e2e/control-plane-manifests.test.ts': ['current kubectl'],
+  'test/integration/control-plane-manifests.test.ts': ['current kubectl'],
   'test/e2e/control-plane.test.ts': CONTROLLERS,
   'test/e2e/controllers.test.ts': CONTROLLERS,
   'test/e2e/crd.test.ts': KUBERNETES,
@@ -76,7 +76,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/late-guard.test.ts': [...CONTROLLERS, 'kube-scheduler', 'helm', 'history'],
   'test/e2e/locks.test.ts': CONTROLLERS,
   'test/e2e/logins.test.ts': [...CONTROLLERS, 'login etcd'],
-  'test/e2e/manifest-schemas.test.ts': ['current kubectl'],
+  'test/integration/manifest-schemas.test.ts': ['current kubectl'],
   'test/e2e/mode-switch.test.ts': [...CONTROLLERS, 'current kubectl', 'helm', 'history'],
   'test/e2e/node-faults.test.ts': [...CONTROLLERS, 'strace'],
   'test/e2e/node-releases.test.ts': [...KUBERNETES, 'other Nodes'],
