@@ -274,7 +274,7 @@ run_chaos() {
     leave_out 'chaos, half a minute'
   fi
   if [ -n "${KUBEBUILDER_ASSETS:-}" ] && [ -n "${LOGIN_ETCD:-}" ]; then
-    # The first episode of this seed has slips, the off switch and a restart of the controllers.
+    # The first episode of this seed has mistakes, the off switch and a restart of the controllers.
     run_step 'chaos, setting data' node --run chaos -- --setting data --seed 310 --seconds 5 \
       --history "$logs/chaos-data.jsonl"
   else

@@ -3,7 +3,7 @@ import type { NodeLoss } from '../../test/harness/kubernetes/lost-node.ts';
 import { requireStallableDisk } from '../../test/harness/processes/stalled-disk.ts';
 import { PODS } from './manifests.ts';
 import type { Scenario } from './scenarios.ts';
-import type { Etcd, Layout } from './world.ts';
+import type { Etcd, Layout } from './bench-cluster.ts';
 
 /** A scenario in which something is broken. Each run has a new etcd, with a node of its own to lose or to drain. */
 export interface FaultScenario extends Scenario {

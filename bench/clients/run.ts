@@ -11,7 +11,7 @@ import {
 import { hasMachineStalled } from './discards.ts';
 import { PODS } from './manifests.ts';
 import type { Scenario } from './scenarios.ts';
-import type { Etcd } from './world.ts';
+import type { Etcd } from './bench-cluster.ts';
 import { Writer } from './writer.ts';
 
 /** How long clients write before and after a scenario. */

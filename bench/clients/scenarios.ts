@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Counts } from './counts.ts';
 import { PODS } from './manifests.ts';
-import type { Etcd } from './world.ts';
+import type { Etcd } from './bench-cluster.ts';
 
 /** Something that is done to a healthy etcd while its clients write. */
 export interface Scenario {

@@ -9,7 +9,7 @@ import { findNewestEtcd } from '../clients/newest-etcd.ts';
 import { runScenario } from '../clients/run.ts';
 import { SCENARIOS, type Scenario } from '../clients/scenarios.ts';
 import { judge } from '../clients/targets.ts';
-import { World, type Etcd, type Layout } from '../clients/world.ts';
+import { BenchCluster, type Etcd, type Layout } from '../clients/bench-cluster.ts';
 import { buildFailedRow, type PartResult, type Row } from '../result.ts';
 
 /** Between the starts of the etcds that run side by side, so that their members don't all start at once. */
@@ -20,7 +20,7 @@ const MAX_FAILURES = 5;
 /** What all etcds share, and add their results to. */
 interface Session {
   readonly bench: Bench;
-  readonly world: World;
+  readonly benchCluster: BenchCluster;
   readonly control: Control;
   readonly runs: Run[];
   readonly failures: Row[];
@@ -37,9 +37,9 @@ export async function measureClients(bench: Bench): Promise<PartResult> {
   const failures: Row[] = [];
   const figures = { clients: { runs, etcdVersion: etcd.version, kubernetesVersion: 'unknown' } };
   bench.reportProgress(`starting an API server; the comparison uses etcd ${etcd.version}`);
-  await World.use(program, etcd.path, async (world) => {
-    figures.clients.kubernetesVersion = await world.readKubernetesVersion();
-    await world.useControl((control) => playAll({ bench, world, control, runs, failures }));
+  await BenchCluster.use(program, etcd.path, async (benchCluster) => {
+    figures.clients.kubernetesVersion = await benchCluster.readKubernetesVersion();
+    await benchCluster.useControl((control) => playAll({ bench, benchCluster, control, runs, failures }));
   }).catch((error: unknown) => {
     // The runs so far are still valid.
     bench.reportProgress(inspect(error));
@@ -105,12 +105,12 @@ async function repeatDiscarded(session: Session, setting: Setting, endMs: number
 
 /** Never throws: an error becomes a row. */
 async function useEtcd(
-  { bench, world, failures }: Session,
+  { bench, benchCluster, failures }: Session,
   setting: Setting,
   layout: Layout,
   work: (etcd: Etcd) => Promise<void>,
 ): Promise<void> {
-  await world.useEtcd(setting, layout, work).catch((error: unknown) => {
+  await benchCluster.useEtcd(setting, layout, work).catch((error: unknown) => {
     bench.reportProgress(inspect(error));
     failures.push(buildFailedRow(`A run with the setting "${setting}"`, error));
   });

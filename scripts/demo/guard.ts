@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { CertificateAuthority } from '../../test/harness/network/certificates.ts';
 import { ManagedProcess } from '../../test/harness/processes/managed-process.ts';
 import { until } from '../../test/harness/processes/until.ts';
-import { Front } from './front.ts';
+import { RoundRobinProxy } from './round-robin-proxy.ts';
 import { check } from './narration.ts';
 
 /** The program as `npm run build` leaves it. */
@@ -52,12 +52,12 @@ export class Guard {
   /** The CA to trust, in PEM. */
   readonly ca: string;
   readonly #replicas: readonly Replica[];
-  readonly #front: Front | null;
+  readonly #proxy: RoundRobinProxy | null;
 
-  private constructor(replicas: readonly [Replica, ...Replica[]], front: Front | null, ca: string) {
+  private constructor(replicas: readonly [Replica, ...Replica[]], proxy: RoundRobinProxy | null, ca: string) {
     this.#replicas = replicas;
-    this.#front = front;
-    this.url = `https://${front?.address ?? replicas[0].https}`;
+    this.#proxy = proxy;
+    this.url = `https://${proxy?.address ?? replicas[0].https}`;
     this.ca = ca;
   }
 
@@ -69,8 +69,8 @@ export class Guard {
     await authority.issueFiles(directory, 'guard', { commonName: 'etcd-guard', names });
     const others = Array.from({ length: replicas - 1 }, (_, index) => startReplica(index + 2, options));
     const started = await Promise.all([startReplica(1, options), ...others]);
-    const front = replicas > 1 ? await Front.start(started.map(({ https }) => https)) : null;
-    return new Guard(started, front, authority.cert);
+    const proxy = replicas > 1 ? await RoundRobinProxy.start(started.map(({ https }) => https)) : null;
+    return new Guard(started, proxy, authority.cert);
   }
 
   /** host:port of /metrics, of each replica. */
@@ -109,13 +109,13 @@ export class Guard {
 
   /** Sends the next review to a replica other than this one. */
   askAnother(than: string): void {
-    this.#front?.turnTo(this.#replicas.findIndex(({ process }) => process.name !== than));
+    this.#proxy?.turnTo(this.#replicas.findIndex(({ process }) => process.name !== than));
   }
 
   /** Sends SIGTERM, and checks that every replica exits cleanly. */
   async stop(): Promise<void> {
     const exits = await Promise.all(this.#replicas.map(({ process }) => process.stop()));
-    await this.#front?.close();
+    await this.#proxy?.close();
     for (const { code } of exits) {
       check(code === 0, `etcd-guard ended with exit code ${String(code)}\n${this.log}`);
     }

@@ -22,7 +22,7 @@ const ZEROS = {
   seconds: 1,
   isDiscarded: false,
 };
-const CALM: readonly Run[] = [...SCENARIOS, ...FAULT_SCENARIOS].flatMap(({ title }) =>
+const UNEVENTFUL_RUNS: readonly Run[] = [...SCENARIOS, ...FAULT_SCENARIOS].flatMap(({ title }) =>
   SETTINGS.map((setting) => ({ ...ZEROS, scenario: title, setting })),
 );
 
@@ -48,16 +48,16 @@ test.each([
   ['All pods are evicted one by one while etcd-1 is the leader', 1],
 ])('%s: one run with etcd-guard and more than %i leader changes misses the target', (scenario, target) => {
   const run = { ...ZEROS, scenario, setting: 'etcd-guard' } as const;
-  expect(listMissed([...CALM, { ...run, leaderChanges: target }])).toEqual([]);
-  expect(listMissed([...CALM, { ...run, leaderChanges: target + 1 }])).toEqual([
+  expect(listMissed([...UNEVENTFUL_RUNS, { ...run, leaderChanges: target }])).toEqual([]);
+  expect(listMissed([...UNEVENTFUL_RUNS, { ...run, leaderChanges: target + 1 }])).toEqual([
     `Worst run with etcd-guard, leader changes in "${scenario}"`,
   ]);
 });
 
 test('a lost write misses the target only in runs with etcd-guard', () => {
   const run = { ...ZEROS, scenario: 'All PVCs are deleted, then all pods', lostWrites: 1 };
-  expect(listMissed([...CALM, { ...run, setting: 'PodDisruptionBudget' }])).toEqual([]);
-  expect(listMissed([...CALM, { ...run, setting: 'etcd-guard' }])).toEqual([
+  expect(listMissed([...UNEVENTFUL_RUNS, { ...run, setting: 'PodDisruptionBudget' }])).toEqual([]);
+  expect(listMissed([...UNEVENTFUL_RUNS, { ...run, setting: 'etcd-guard' }])).toEqual([
     'Worst run with etcd-guard, acknowledged writes lost',
   ]);
 });
@@ -81,7 +81,7 @@ test.each([
       [count]: value,
     });
     const others = [
-      ...CALM.filter((run) => run.scenario !== title || run.setting !== 'PodDisruptionBudget'),
+      ...UNEVENTFUL_RUNS.filter((run) => run.scenario !== title || run.setting !== 'PodDisruptionBudget'),
       ...budget.map((value) => buildRun('PodDisruptionBudget', value)),
     ];
     expect(listMissed([...others, buildRun('etcd-guard', limit)])).toEqual([]);
@@ -92,43 +92,48 @@ test.each([
 );
 
 test('the target is missed when there is no PDB run to compare with', () => {
-  const runs = CALM.filter(({ setting }) => setting !== 'PodDisruptionBudget');
+  const runs = UNEVENTFUL_RUNS.filter(({ setting }) => setting !== 'PodDisruptionBudget');
   expect(listMissed(runs)).toContain(
     `Worst run with etcd-guard, members still down at the end in "${LOST_NODE.title}"`,
   );
 });
 
 test('the number of runs ranges from the least played scenario to the most played', () => {
-  expect(describeRuns(CALM, 'all')).toBe('1 run');
-  expect(describeRuns([...CALM, ...CALM, ...CALM.slice(1)], 'all')).toBe('2 to 3 runs');
+  expect(describeRuns(UNEVENTFUL_RUNS, 'all')).toBe('1 run');
+  expect(describeRuns([...UNEVENTFUL_RUNS, ...UNEVENTFUL_RUNS, ...UNEVENTFUL_RUNS.slice(1)], 'all')).toBe(
+    '2 to 3 runs',
+  );
 });
 
 test.each(SETTINGS)('a discarded run with %s is counted as discarded, and changes no figure or target', (setting) => {
   const stalled = { leaderChanges: 5, hurtWrites: 600, secondsWithoutWrites: 28, isDiscarded: true };
-  const runs = [...CALM, ...CALM.filter((run) => run.setting === setting).map((run) => ({ ...run, ...stalled }))];
-  const scenarios = CALM.length / SETTINGS.length;
-  expect(formatAllCounts(runs)).toBe(formatAllCounts(CALM));
-  expect(formatHeadlines(runs)).toBe(formatHeadlines(CALM));
+  const runs = [
+    ...UNEVENTFUL_RUNS,
+    ...UNEVENTFUL_RUNS.filter((run) => run.setting === setting).map((run) => ({ ...run, ...stalled })),
+  ];
+  const scenarios = UNEVENTFUL_RUNS.length / SETTINGS.length;
+  expect(formatAllCounts(runs)).toBe(formatAllCounts(UNEVENTFUL_RUNS));
+  expect(formatHeadlines(runs)).toBe(formatHeadlines(UNEVENTFUL_RUNS));
   expect(describeRuns(runs, 'all')).toBe('1 run');
   expect(judge(runs).map(({ figure, target }) => [figure, target])).toEqual(
-    judge(CALM).map(({ figure, target }) => [figure, target]),
+    judge(UNEVENTFUL_RUNS).map(({ figure, target }) => [figure, target]),
   );
   expect(formatDiscards(runs)).toContain(`| ${setting} | ${2 * scenarios} | ${scenarios} |`);
 });
 
 test('a lost write misses the target even in a discarded run', () => {
   const run = { ...ZEROS, scenario: LOST_NODE.title, setting: 'etcd-guard', lostWrites: 1, isDiscarded: true } as const;
-  expect(listMissed([...CALM, run])).toEqual(['Worst run with etcd-guard, acknowledged writes lost']);
+  expect(listMissed([...UNEVENTFUL_RUNS, run])).toEqual(['Worst run with etcd-guard, acknowledged writes lost']);
 });
 
 test('no target is met without runs', () => {
-  expect(listMissed([])).toHaveLength(judge(CALM).length);
+  expect(listMissed([])).toHaveLength(judge(UNEVENTFUL_RUNS).length);
 });
 
 test('the tables have a column for each setting, and omit only rows that are all 0', () => {
   const scenario = "The leader's pod is deleted";
   const runs: Run[] = [
-    ...CALM,
+    ...UNEVENTFUL_RUNS,
     { ...ZEROS, scenario, setting: 'no protection', leaderChanges: 1 },
     { ...ZEROS, scenario, setting: 'etcd-guard', hurtWrites: 4 },
   ];
@@ -148,13 +153,13 @@ test.each([
   ['All PVCs are deleted, then all pods', { lostWrites: 1 }, 'acknowledged writes lost | <1'],
   [LOST_NODE.title, { secondsWithoutWrites: 1 }, 'seconds without acknowledged writes | 0.5'],
 ])("the README's table has no fractions of a write: %s, %j in one of two runs", (scenario, counts, cells) => {
-  const runs: Run[] = [...CALM, { ...ZEROS, ...counts, scenario, setting: 'no protection' }];
+  const runs: Run[] = [...UNEVENTFUL_RUNS, { ...ZEROS, ...counts, scenario, setting: 'no protection' }];
   expect(formatHeadlines(runs)).toContain(`| ${scenario} | ${cells} | 0 | 0 |`);
 });
 
 test("the README's table has the rows that the bench writes, among them the one that etcd-guard loses", () => {
   const rowHeads = /^\| [^|]+\|[^|]+/gm;
   const [table = ''] = /(?<=<!-- bench: comparison -->\n\n)(?:.+\n)+/.exec(readPage('README.md')) ?? [];
-  expect(table.match(rowHeads)).toEqual(formatHeadlines(CALM).match(rowHeads));
-  expect(formatHeadlines(CALM)).toContain(LOST_NODE.title);
+  expect(table.match(rowHeads)).toEqual(formatHeadlines(UNEVENTFUL_RUNS).match(rowHeads));
+  expect(formatHeadlines(UNEVENTFUL_RUNS)).toContain(LOST_NODE.title);
 });

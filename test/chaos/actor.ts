@@ -1,6 +1,6 @@
 import { getClaimName, CLAIMS } from '../harness/kubernetes/claims.ts';
 import { KubeError, type KubeClient } from '../harness/kubernetes/kube-client.ts';
-import type { Dice } from './dice.ts';
+import type { SeededRandom } from './seeded-random.ts';
 import { now, type History } from './history.ts';
 import { NAMESPACE, type Pods } from './pods.ts';
 
@@ -25,7 +25,7 @@ export interface ActorContext {
   /** The apiVersion of Evictions, such as `policy/v1`. */
   readonly policy: string;
   readonly history: History;
-  readonly dice: Dice;
+  readonly random: SeededRandom;
   /** The member that leads, as far as anybody knows. */
   readonly leader: () => string | null;
   /** True while actors must not delete anything. */
@@ -42,13 +42,13 @@ export class Actor {
 
   /** Sends random requests until the signal aborts. */
   async act(over: AbortSignal): Promise<void> {
-    const { dice, pods, leader, shouldHold } = this.#context;
+    const { random, pods, leader, shouldHold } = this.#context;
     while (!over.aborted) {
-      await pause(dice.pickBetween(100, 1_600), over);
+      await pause(random.pickBetween(100, 1_600), over);
       const names = pods.names;
-      const deed = dice.pickWeighted(ACTION_WEIGHTS);
-      const wantsLeader = dice.chance(0.25);
-      const anyone = dice.pickBetween(0, 99);
+      const deed = random.pickWeighted(ACTION_WEIGHTS);
+      const wantsLeader = random.chance(0.25);
+      const anyone = random.pickBetween(0, 99);
       const leading = wantsLeader ? names.find((name) => name === leader()) : undefined;
       const pod = leading ?? names[anyone % Math.max(1, names.length)];
       if (pod === undefined || over.aborted || shouldHold()) continue;
@@ -79,9 +79,9 @@ export class Actor {
   }
 
   async #send(deed: Action, pod: string): Promise<void> {
-    const { client, pods, dice, policy } = this.#context;
+    const { client, pods, random, policy } = this.#context;
     const path = pods.getPath(pod);
-    const gracePeriodSeconds = dice.pickBetween(1, 10);
+    const gracePeriodSeconds = random.pickBetween(1, 10);
     switch (deed) {
       case 'delete':
         return client.delete(path, { gracePeriodSeconds });

@@ -85,7 +85,7 @@ function readBack(...pairs: [string, string][]): Line {
   return [LATER + 1, { kind: 'found', pairs }];
 }
 
-function calm(more: Partial<EventOf<'liveness'>>): Line {
+function livenessLine(more: Partial<EventOf<'liveness'>>): Line {
   const { t, ...event }: EventOf<'liveness'> = {
     t: LATER,
     kind: 'liveness',
@@ -322,10 +322,10 @@ describe('the write check', () => {
 
 describe('the liveness check', () => {
   test('requires that each follower is deleted in time and the leader is refused', () => {
-    expect(listBrokenPromises(calm({}))).toEqual([]);
-    expect(listBrokenPromises(calm({ left: ['etcd-2'] }))).toEqual(['liveness']);
-    expect(listBrokenPromises(calm({ leaderRefused: 0 }))).toEqual(['liveness']);
-    expect(listBrokenPromises(calm({ tookMs: 60_001 }))).toEqual(['liveness']);
-    expect(listBrokenPromises(calm({ trouble: 'the cluster is not whole' }))).toEqual(['liveness']);
+    expect(listBrokenPromises(livenessLine({}))).toEqual([]);
+    expect(listBrokenPromises(livenessLine({ left: ['etcd-2'] }))).toEqual(['liveness']);
+    expect(listBrokenPromises(livenessLine({ leaderRefused: 0 }))).toEqual(['liveness']);
+    expect(listBrokenPromises(livenessLine({ tookMs: 60_001 }))).toEqual(['liveness']);
+    expect(listBrokenPromises(livenessLine({ trouble: 'the cluster is not whole' }))).toEqual(['liveness']);
   });
 });

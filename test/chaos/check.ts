@@ -238,7 +238,7 @@ class Check {
 
   #checkLiveness(round: EventOf<'liveness'>): void {
     const { tookMs, withinMs, left, leaderRefused, trouble } = round;
-    const name = `calm after round ${round.round}`;
+    const name = `liveness after round ${round.round}`;
     if (trouble !== '') this.#addViolation('liveness', round, `${name}: ${trouble}`);
     else if (left.length > 0) {
       this.#addViolation('liveness', round, `${name}: ${left.join(', ')} not let go in ${tookMs} ms`);

@@ -2,7 +2,7 @@ import { Etcd3 } from 'etcd3';
 import { execa } from 'execa';
 import { buildClientOptions } from '../../src/etcd/session.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
-import type { Dice } from './dice.ts';
+import type { SeededRandom } from './seeded-random.ts';
 import type { History } from './history.ts';
 import type { Member } from './member.ts';
 
@@ -85,23 +85,23 @@ export async function write(
     readonly clients: EtcdClients;
     readonly listMembers: () => readonly Member[];
     readonly history: History;
-    readonly dice: Dice;
+    readonly random: SeededRandom;
     readonly over: AbortSignal;
   },
 ): Promise<void> {
-  const { clients, listMembers, history, dice, over } = context;
-  let member = dice.pick(listMembers());
+  const { clients, listMembers, history, random, over } = context;
+  let member = random.pick(listMembers());
   for (let n = 0; !over.aborted; n += 1) {
     const key = `${PREFIX}${name}/${String(n).padStart(8, '0')}`;
-    const value = `${name}-${n}-${dice.pickBetween(0, 1_000_000)}`;
+    const value = `${name}-${n}-${random.pickBetween(0, 1_000_000)}`;
     try {
       await clients.put(member, key, value);
       history.add({ kind: 'write', key, value });
     } catch {
       // The write may or may not have been applied, so its key is not reused.
-      member = dice.pick(listMembers());
+      member = random.pick(listMembers());
     }
-    await pause(dice.pickBetween(0, 2 * BETWEEN_WRITES_MS));
+    await pause(random.pickBetween(0, 2 * BETWEEN_WRITES_MS));
   }
 }
 

@@ -32,7 +32,7 @@ const request = {
   actor: 'alice',
   message: '',
 } as const;
-const calm = { withinMs: 240_000, left: [], leaderRefused: 2, trouble: '' };
+const liveness = { withinMs: 240_000, left: [], leaderRefused: 2, trouble: '' };
 
 const EVENTS: readonly Event[] = [
   { t: T, kind: 'replica', replica: 0, state: 'started' },
@@ -54,7 +54,7 @@ const EVENTS: readonly Event[] = [
   review({ id: 'eight', operation: 'claim', reason: 'NothingToLose', outcome: 'allow' }),
   { t: T + 2_000, kind: 'write', key: 'chaos/a', value: '1' },
   { t: T + 2_001, kind: 'write', key: 'chaos/b', value: '2' },
-  { t: T + 20_000, kind: 'liveness', round: 0, deleted: ['etcd-1'], tookMs: 3_210, ...calm },
+  { t: T + 20_000, kind: 'liveness', round: 0, deleted: ['etcd-1'], tookMs: 3_210, ...liveness },
   { t: T + 21_000, kind: 'found', pairs: [['chaos/a', '1']] },
 ];
 
@@ -73,6 +73,6 @@ test('summarizes everything that a run did and its outcomes', () => {
     'faults              1: pauseGuard 1',
     'elections           1',
     'writes              2 acknowledged, 1 of them found again',
-    'calm rounds         1 follower in 3.2 s, leader refused 2 times',
+    'liveness rounds     1 follower in 3.2 s, leader refused 2 times',
   ]);
 });

@@ -39,7 +39,7 @@ export function formatFigures(events: readonly Event[], findings: Findings): rea
     formatRow('faults', `${faults.length}: ${formatCounts(faults)}`),
     formatRow('elections', String(countElections(filterBy('belief')))),
     formatRow('writes', `${written.length} acknowledged, ${isRead ? `${kept} of them found again` : 'not read back'}`),
-    formatRow('calm rounds', filterBy('liveness').map(formatCalm).join('; ')),
+    formatRow('liveness rounds', filterBy('liveness').map(formatLiveness).join('; ')),
   ];
 }
 
@@ -51,7 +51,7 @@ function describeRequest({ what, code }: EventOf<'request'>): string {
   return `${what} ${code < 400 && code > 0 ? 'done' : `failed`}`;
 }
 
-function formatCalm({ deleted, leaderRefused, tookMs }: EventOf<'liveness'>): string {
+function formatLiveness({ deleted, leaderRefused, tookMs }: EventOf<'liveness'>): string {
   const seconds = Math.round(tookMs / 100) / 10;
   return `${deleted.length} ${deleted.length === 1 ? 'follower' : 'followers'} in ${seconds} s, leader refused ${leaderRefused} times`;
 }

@@ -20,7 +20,7 @@ const eventSchema = z.discriminatedUnion('kind', [
     broken: z.enum(BREAKAGES).nullable(),
     etcd: z.string(),
   }),
-  z.object({ t, kind: z.literal('phase'), round: z.number(), phase: z.enum(['faults', 'calm']) }),
+  z.object({ t, kind: z.literal('phase'), round: z.number(), phase: z.enum(['faults', 'liveness']) }),
   /** A fault was injected or undone. */
   z.object({ t, kind: z.literal('fault'), what: z.looseObject({ kind: z.string() }) }),
   z.object({ t, kind: z.literal('healed'), what: z.looseObject({ kind: z.string() }) }),
@@ -107,7 +107,7 @@ const eventSchema = z.discriminatedUnion('kind', [
   z.object({ t, kind: z.literal('write'), key: z.string(), value: z.string() }),
   /** Keys that were read back at the end. They may take several lines. */
   z.object({ t, kind: z.literal('found'), pairs: z.array(z.tuple([z.string(), z.string()])) }),
-  /** A calm round: which followers could be deleted, how often the leader was refused. */
+  /** A liveness round: which followers could be deleted, how often the leader was refused. */
   z.object({
     t,
     kind: z.literal('liveness'),

@@ -57,7 +57,7 @@ Disturbs a real etcd cluster behind two replicas of the guard and a real kube-ap
 and evicts its pods all the while, and checks that the guard kept its promises. test/chaos/README.md
 says which, and what is disturbed.
   --setting data   auto-protect, and an etcd with TLS and a login whose claims somebody keeps
-                   deleting, also by slips such as deleting its namespace: no acknowledged
+                   deleting, also by mistakes such as deleting its namespace: no acknowledged
                    write may lose its last copy; quorum otherwise
   --setting outage lost nodes, stalled disks, a guard that is late: etcd has to heal without a
                    person, and no drain may take a member that the quorum needs

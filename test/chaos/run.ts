@@ -1,14 +1,14 @@
 import { Actor } from './actor.ts';
-import { runCalmPhase } from './calm.ts';
+import { runLivenessPhase } from './liveness-phase.ts';
 import { check, type Violation } from './check.ts';
 import { write } from './clients.ts';
-import { Dice } from './dice.ts';
+import { SeededRandom } from './seeded-random.ts';
 import { Faults } from './faults.ts';
 import { formatCounts } from './figures.ts';
 import { now, type Event, type History } from './history.ts';
 import type { RunOptions } from './options.ts';
 import { buildSchedule } from './schedule.ts';
-import { readEtcdVersion, World } from './world.ts';
+import { readEtcdVersion, ChaosCluster } from './chaos-cluster.ts';
 
 const ROUND_MS = 60_000;
 const WRITERS = 3;
@@ -22,7 +22,7 @@ export class Run {
   readonly #history: History;
   readonly #say: (line: string) => void;
   readonly #over = new AbortController();
-  #world: World | undefined;
+  #chaosCluster: ChaosCluster | undefined;
 
   constructor(options: RunOptions, history: History, say: (line: string) => void) {
     this.#options = options;
@@ -32,71 +32,71 @@ export class Run {
 
   /** The end of what the guards have logged. */
   get logs(): readonly string[] {
-    return this.#world?.replicas.logs ?? [];
+    return this.#chaosCluster?.replicas.logs ?? [];
   }
 
   /** Runs until the time is up, a promise is broken, or the run is interrupted. */
   async run(): Promise<void> {
     const { members, broken, seed, seconds, actors, program, plain } = this.#options;
     this.#say(`seed ${seed}: starting an API server, two guards and ${members} members`);
-    const world = await World.start({ members, broken, program, plain, history: this.#history });
-    this.#world = world;
+    const chaosCluster = await ChaosCluster.start({ members, broken, program, plain, history: this.#history });
+    this.#chaosCluster = chaosCluster;
     this.#history.add({
       kind: 'begin',
       seed,
       seconds,
-      members: world.members.map(({ name }) => name),
+      members: chaosCluster.members.map(({ name }) => name),
       actors,
-      namespaces: world.namespaces,
+      namespaces: chaosCluster.namespaces,
       broken,
       etcd: await readEtcdVersion(),
     });
-    if (!world.namespaces) this.#say('no network namespaces here: nobody is cut off or slowed');
-    const stopTalking = this.#startProgressOutput(world);
+    if (!chaosCluster.namespaces) this.#say('no network namespaces here: nobody is cut off or slowed');
+    const stopTalking = this.#startProgressOutput(chaosCluster);
     try {
-      await this.#runRounds(world);
+      await this.#runRounds(chaosCluster);
     } finally {
       stopTalking();
       this.#history.add({ kind: 'end', interrupted: this.#over.signal.aborted });
-      await world.stop();
+      await chaosCluster.stop();
     }
   }
 
-  async #runRounds(world: World): Promise<void> {
+  async #runRounds(chaosCluster: ChaosCluster): Promise<void> {
     const { seed, seconds } = this.#options;
     const endsAt = now() + seconds * 1_000;
     const writing = new AbortController();
-    const writers = this.#runWriters(world, writing.signal);
-    const calmActor = await this.#createActor(world, 'calm', 0);
+    const writers = this.#runWriters(chaosCluster, writing.signal);
+    const livenessActor = await this.#createActor(chaosCluster, 'liveness', 0);
     let round = 0;
     do {
       const lengthMs = Math.min(ROUND_MS, Math.max(5_000, endsAt - now()));
-      await this.#runRound(world, round, lengthMs);
-      this.#history.add({ kind: 'phase', round, phase: 'calm' });
+      await this.#runRound(chaosCluster, round, lengthMs);
+      this.#history.add({ kind: 'phase', round, phase: 'liveness' });
       const over = this.#over.signal;
-      await runCalmPhase({ world, history: this.#history, actor: calmActor, round, over });
+      await runLivenessPhase({ chaosCluster, history: this.#history, actor: livenessActor, round, over });
       round += 1;
     } while (now() < endsAt - 5_000 && !this.#over.signal.aborted);
     writing.abort();
     await writers;
-    for (const refusal of world.pods.refusals) {
+    for (const refusal of chaosCluster.pods.refusals) {
       this.#history.add({ kind: 'trouble', message: `final DELETE refused: ${refusal}` });
     }
-    if (this.#options.broken === 'forget') await this.#forget(world);
-    await this.#readBack(world);
+    if (this.#options.broken === 'forget') await this.#forget(chaosCluster);
+    await this.#readBack(chaosCluster);
     this.#say(`seed ${seed}: ${round} rounds are over`);
   }
 
-  async #runRound(world: World, number: number, lengthMs: number): Promise<void> {
+  async #runRound(chaosCluster: ChaosCluster, number: number, lengthMs: number): Promise<void> {
     const { seed, members, actors } = this.#options;
-    const { namespaces } = world;
+    const { namespaces } = chaosCluster;
     this.#history.add({ kind: 'phase', round: number, phase: 'faults' });
-    const careless = await this.#createActor(world, `somebody ${actors}`, number);
-    const faults = new Faults({ ...getParts(world), careless, history: this.#history });
+    const careless = await this.#createActor(chaosCluster, `somebody ${actors}`, number);
+    const faults = new Faults({ ...getParts(chaosCluster), careless, history: this.#history });
     faults.begin(buildSchedule({ seed, number, members, lengthMs, namespaces }));
     const over = new AbortController();
     const acting = Array.from({ length: actors }, async (_, index) => {
-      const actor = await this.#createActor(world, `actor ${index}`, number);
+      const actor = await this.#createActor(chaosCluster, `actor ${index}`, number);
       await actor.act(over.signal);
     });
     await this.#sleep(lengthMs);
@@ -105,32 +105,32 @@ export class Run {
     await Promise.all(acting);
   }
 
-  async #createActor(world: World, name: string, round: number): Promise<Actor> {
+  async #createActor(chaosCluster: ChaosCluster, name: string, round: number): Promise<Actor> {
     const index = Number(/\d+/.exec(name)?.[0] ?? 0);
     // Each actor has its own user name, so that reviews can be matched to requests.
     const user = IDENTITIES[index] ?? `user-${index}`;
     const groups = ['system:masters'];
     return new Actor({
       name: `${name} (${user})`,
-      client: await world.api.createClient({ user, groups }),
-      pods: world.pods,
-      policy: world.policy,
+      client: await chaosCluster.api.createClient({ user, groups }),
+      pods: chaosCluster.pods,
+      policy: chaosCluster.policy,
       history: this.#history,
-      dice: Dice.for(this.#options.seed, `round ${round} ${name}`),
-      leader: () => world.getLeader(),
-      shouldHold: () => world.membership.adding,
+      random: SeededRandom.for(this.#options.seed, `round ${round} ${name}`),
+      leader: () => chaosCluster.getLeader(),
+      shouldHold: () => chaosCluster.membership.adding,
     });
   }
 
-  #runWriters(world: World, over: AbortSignal): Promise<unknown> {
-    const { clients } = world;
+  #runWriters(chaosCluster: ChaosCluster, over: AbortSignal): Promise<unknown> {
+    const { clients } = chaosCluster;
     return Promise.all(
       Array.from({ length: WRITERS }, (_, index) =>
         write(`writer-${index}`, {
           clients,
-          listMembers: () => world.members,
+          listMembers: () => chaosCluster.members,
           history: this.#history,
-          dice: Dice.for(this.#options.seed, `writer ${index}`),
+          random: SeededRandom.for(this.#options.seed, `writer ${index}`),
           over,
         }),
       ),
@@ -138,16 +138,16 @@ export class Run {
   }
 
   /** Deletes acknowledged writes, to simulate data loss. */
-  async #forget(world: World): Promise<void> {
-    const [member] = world.members;
-    if (member !== undefined) await world.clients.forget(member, 'chaos/writer-1/0000000');
+  async #forget(chaosCluster: ChaosCluster): Promise<void> {
+    const [member] = chaosCluster.members;
+    if (member !== undefined) await chaosCluster.clients.forget(member, 'chaos/writer-1/0000000');
   }
 
-  async #readBack(world: World): Promise<void> {
+  async #readBack(chaosCluster: ChaosCluster): Promise<void> {
     if (this.#over.signal.aborted) return;
-    for (const member of world.members) {
-      if (!(await world.clients.isServing(member))) continue;
-      for await (const page of world.clients.readAll(member)) {
+    for (const member of chaosCluster.members) {
+      if (!(await chaosCluster.clients.isServing(member))) continue;
+      for await (const page of chaosCluster.clients.readAll(member)) {
         this.#history.add({ kind: 'found', pairs: page.map(([key, value]) => [key, value]) });
       }
       return;
@@ -167,11 +167,11 @@ export class Run {
   }
 
   /** Prints progress every few seconds, and ends the run once a promise is broken. */
-  #startProgressOutput(world: World): () => void {
+  #startProgressOutput(chaosCluster: ChaosCluster): () => void {
     const startedAt = now();
     const telling = setInterval(() => {
       const seconds = Math.round((now() - startedAt) / 1_000);
-      this.#say(`${String(seconds).padStart(4)} s  ${formatProgress(this.#history.events, world)}`);
+      this.#say(`${String(seconds).padStart(4)} s  ${formatProgress(this.#history.events, chaosCluster)}`);
     }, PROGRESS_MS);
     const checking = setInterval(() => {
       const [first] = this.#listViolations();
@@ -195,12 +195,12 @@ export class Run {
   }
 }
 
-function getParts(world: World) {
-  const { members, replicas, api, pods, membership } = world;
+function getParts(chaosCluster: ChaosCluster) {
+  const { members, replicas, api, pods, membership } = chaosCluster;
   return { members, replicas, api, pods, membership };
 }
 
-function formatProgress(events: readonly Event[], world: World): string {
+function formatProgress(events: readonly Event[], chaosCluster: ChaosCluster): string {
   const writes = events.filter(({ kind }) => kind === 'write').length;
   const faults = events.filter(({ kind }) => kind === 'fault').length;
   const answers = events.flatMap((event) =>
@@ -208,6 +208,6 @@ function formatProgress(events: readonly Event[], world: World): string {
       ? [`${event.outcome} ${event.reason}`.trim()]
       : [],
   );
-  const leader = world.getLeader() ?? 'nobody';
+  const leader = chaosCluster.getLeader() ?? 'nobody';
   return `${leader} leads, ${writes} writes, ${faults} faults; ${formatCounts(answers)}`;
 }

@@ -1,4 +1,4 @@
-import { Dice } from './dice.ts';
+import { SeededRandom } from './seeded-random.ts';
 
 /** What a member is cut off from. `guards` covers all clients: etcd-guard, the writers and etcdctl. */
 export type CutFrom = 'peers' | 'guards' | 'all';
@@ -75,60 +75,60 @@ const LENGTH: readonly [number, number] = [700, 9_000];
 
 /** Returns the faults of a round in order. The same round always gives the same faults. */
 export function buildSchedule(round: Round): readonly Fault[] {
-  const dice = Dice.for(round.seed, `round ${round.number}`);
+  const random = SeededRandom.for(round.seed, `round ${round.number}`);
   const faults: Fault[] = [];
   for (let atMs = 1_000; ;) {
-    atMs += dice.pickBetween(200, 2_600);
+    atMs += random.pickBetween(200, 2_600);
     if (atMs >= round.lengthMs) break;
-    const fault = draw(dice, round, atMs);
-    if (fits(fault, faults, { round, mayLoseQuorum: dice.chance(0.12) })) faults.push(fault);
+    const fault = draw(random, round, atMs);
+    if (fits(fault, faults, { round, mayLoseQuorum: random.chance(0.12) })) faults.push(fault);
   }
-  return [...faults, ...buildSlips(round)].toSorted((a, b) => a.atMs - b.atMs);
+  return [...faults, ...buildMistakes(round)].toSorted((a, b) => a.atMs - b.atMs);
 }
 
 /** Schedules a round's PVC deletions. Each deletes one PVC or all of them. */
-function buildSlips({ seed, number, members, lengthMs }: Round): readonly Fault[] {
-  const dice = Dice.for(seed, `claims ${number}`);
-  const slips: Fault[] = [];
-  for (let atMs = dice.pickBetween(1_000, 6_000); atMs < lengthMs; atMs += dice.pickBetween(2_000, 6_000)) {
-    const first = dice.pickBetween(0, members - 1);
-    slips.push({ atMs, forMs: 0, kind: 'claims', first, count: dice.pick([1, members]) });
+function buildMistakes({ seed, number, members, lengthMs }: Round): readonly Fault[] {
+  const random = SeededRandom.for(seed, `claims ${number}`);
+  const mistakes: Fault[] = [];
+  for (let atMs = random.pickBetween(1_000, 6_000); atMs < lengthMs; atMs += random.pickBetween(2_000, 6_000)) {
+    const first = random.pickBetween(0, members - 1);
+    mistakes.push({ atMs, forMs: 0, kind: 'claims', first, count: random.pick([1, members]) });
   }
-  return slips;
+  return mistakes;
 }
 
-function draw(dice: Dice, round: Round, atMs: number): Fault {
+function draw(random: SeededRandom, round: Round, atMs: number): Fault {
   const kinds = Object.entries(WEIGHTS).filter(
     ([kind]) => round.namespaces || !NEED_NAMESPACES.some((need) => need === kind),
   );
   const weights: Partial<Record<Drawn, number>> = Object.fromEntries(kinds);
-  const kind = dice.pickWeighted(weights);
+  const kind = random.pickWeighted(weights);
   const [low, high] = LENGTHS[kind] ?? LENGTH;
-  const timed = { atMs, forMs: dice.pickBetween(low, high) };
+  const timed = { atMs, forMs: random.pickBetween(low, high) };
   switch (kind) {
     case 'pauseApi':
     case 'grow':
       return { ...timed, kind };
     case 'killGuard':
     case 'pauseGuard':
-      return { ...timed, kind, replica: dice.pickBetween(0, REPLICAS - 1) };
+      return { ...timed, kind, replica: random.pickBetween(0, REPLICAS - 1) };
     case 'skewGuard': {
-      const replica = dice.pickBetween(0, REPLICAS - 1);
-      return { ...timed, kind, replica, skewMs: dice.pickBetween(-5_000, 5_000) };
+      const replica = random.pickBetween(0, REPLICAS - 1);
+      return { ...timed, kind, replica, skewMs: random.pickBetween(-5_000, 5_000) };
     }
     case 'cut': {
-      const member = dice.pickBetween(0, round.members - 1);
-      const from = dice.pick(['peers', 'guards', 'all'] as const);
+      const member = random.pickBetween(0, round.members - 1);
+      const from = random.pick(['peers', 'guards', 'all'] as const);
       return {
         ...timed,
         kind,
         member,
         from,
-        way: dice.pick(['both', 'both', 'in', 'out'] as const),
+        way: random.pick(['both', 'both', 'in', 'out'] as const),
       };
     }
     default:
-      return { ...timed, kind, member: dice.pickBetween(0, round.members - 1) };
+      return { ...timed, kind, member: random.pickBetween(0, round.members - 1) };
   }
 }
 

@@ -3,7 +3,7 @@ import type { ListedMember, PodFacts, ProofAnswer } from '../../src/decision/sit
 import type { Answer } from '../../src/decision/situation.ts';
 
 /** Numbers from a seed, the same on every machine (mulberry32). */
-export class Dice {
+export class SeededRandom {
   #state: number;
 
   constructor(seed: number) {

@@ -15,7 +15,7 @@ import type {
   StatusAnswer,
 } from '../../src/decision/situation.ts';
 import type { Allow, HandOffStep } from '../../src/decision/verdict.ts';
-import { isReady, type Dice, type Member, type SimulatedCluster } from './simulated-cluster.ts';
+import { isReady, type SeededRandom, type Member, type SimulatedCluster } from './simulated-cluster.ts';
 
 /** What the API server would hold in `status.disruptedPods`. */
 export interface LedgerEntry {
@@ -103,7 +103,7 @@ export const DEFAULT_SURROUNDINGS: Surroundings = { clocksApartMs: 0, requestMs:
 /** Everything that two guards share, and the clock. */
 export interface World {
   readonly cluster: SimulatedCluster;
-  readonly dice: Dice;
+  readonly random: SeededRandom;
   readonly design: Design;
   readonly surroundings: Surroundings;
   nowMs: number;
@@ -272,7 +272,7 @@ export class SimulatedGuard {
       return pods.map((pod) => ({
         ...pod,
         ready: true,
-        readySinceMs: this.#clockMs() - this.#world.dice.below(200_000),
+        readySinceMs: this.#clockMs() - this.#world.random.below(200_000),
       }));
     if (surroundings.collector !== true && surroundings.lostNodes !== true) return pods;
     return pods.map((pod) =>
@@ -365,9 +365,9 @@ export class SimulatedGuard {
 
   *#askMembers(): Generator<void, ReadonlyMap<string, Answer>> {
     this.#askedAt = this.#world.cluster.moment;
-    const { cluster, dice, cutOff, surroundings } = this.#world;
+    const { cluster, random, cutOff, surroundings } = this.#world;
     const answers = new Map(this.#timedOut);
-    for (const member of dice.shuffle(cluster.members)) {
+    for (const member of random.shuffle(cluster.members)) {
       if (answers.has(member.pod)) continue;
       yield* this.#pause();
       const cut = cutOff[this.#ask.guard]?.has(member.index) === true || member.uid === null;
@@ -375,14 +375,14 @@ export class SimulatedGuard {
       answers.set(member.pod, answer);
       if (surroundings.hangingMembers && answer.kind === 'silent') this.#timedOut.set(member.pod, answer);
     }
-    if (surroundings.secondCluster && dice.oneIn(2)) answers.set(STRAY_POD.name, STRAY_ANSWER);
+    if (surroundings.secondCluster && random.oneIn(2)) answers.set(STRAY_POD.name, STRAY_ANSWER);
     this.#seenAt = this.#askedAt;
     return answers;
   }
 
   *#askForProof(pods: readonly string[]): Generator<void, ReadonlyMap<string, ProofAnswer>> {
-    const { cluster, dice, cutOff, design } = this.#world;
-    const order = dice.shuffle(pods);
+    const { cluster, random, cutOff, design } = this.#world;
+    const order = random.shuffle(pods);
     const proof = new Map<string, ProofAnswer>();
     for (const pod of order) {
       yield* this.#pause();
@@ -459,9 +459,9 @@ export class SimulatedGuard {
 
   /** Asks for the move at some moment, and waits for a while until another leads. */
   *#isMoved(from: HandOffStep['from'], to: HandOffStep['to']): Generator<void, boolean> {
-    const { cluster, dice } = this.#world;
+    const { cluster, random } = this.#world;
     if (this.#world.surroundings.refusedMoves) return false;
-    const late = dice.below(4);
+    const late = random.below(4);
     this.#world.onMove(cluster.getMember(to.pod), this.#askedAt);
     for (let wait = 0; wait < 6; wait += 1) {
       if (wait === late && cluster.moveLeader(cluster.getMember(from.pod), cluster.getMember(to.pod)))

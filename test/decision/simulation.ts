@@ -1,4 +1,4 @@
-import { isActive, Dice, isReady, SimulatedCluster, type Member } from './simulated-cluster.ts';
+import { isActive, SeededRandom, isReady, SimulatedCluster, type Member } from './simulated-cluster.ts';
 import {
   SimulatedGuard,
   DEFAULT_SURROUNDINGS,
@@ -75,7 +75,7 @@ interface Running {
 }
 
 class Simulation {
-  readonly #dice: Dice;
+  readonly #random: SeededRandom;
   readonly #cluster: SimulatedCluster;
   readonly #world: World;
   readonly #history: string[] = [];
@@ -94,12 +94,12 @@ class Simulation {
   readonly #regardlessMs = new Map<string, number>();
 
   constructor(seed: number, design: Design, surroundings: Surroundings) {
-    this.#dice = new Dice(seed);
-    this.#cluster = new SimulatedCluster(this.#dice.pick([1, 2, 3, 3, 3, 4, 5, 5]));
+    this.#random = new SeededRandom(seed);
+    this.#cluster = new SimulatedCluster(this.#random.pick([1, 2, 3, 3, 3, 4, 5, 5]));
     const cutOff = surroundings.neverSawQuorum ? this.#cluster.members.map(({ index }) => index) : [];
     this.#world = {
       cluster: this.#cluster,
-      dice: this.#dice,
+      random: this.#random,
       design,
       surroundings,
       nowMs: 0,
@@ -119,7 +119,7 @@ class Simulation {
 
   run(): Outcome {
     for (let n = 0; n < EVENTS; n += 1) {
-      this.#world.nowMs += this.#dice.oneIn(80) ? this.#dice.below(50_000) : this.#dice.below(100);
+      this.#world.nowMs += this.#random.oneIn(80) ? this.#random.below(50_000) : this.#random.below(100);
       this.#runNextEvent();
       this.#cluster.tick();
       for (const pod of this.#world.containersDown) this.#everDown.add(this.#cluster.getMember(pod).uid);
@@ -154,7 +154,7 @@ class Simulation {
   }
 
   #runNextEvent(): void {
-    const roll = this.#dice.below(100);
+    const roll = this.#random.below(100);
     if (roll < 66 && this.#running.length > 0) this.#step();
     else if (roll < 72) this.#request();
     else if (roll < 78) this.#use();
@@ -172,15 +172,15 @@ class Simulation {
     const standing = this.#cluster.members.filter(({ uid, terminating }) => uid && !terminating);
     if (this.#running.length >= CONCURRENT || standing.length === 0) return;
     // People try again, and the API server sends some requests twice.
-    const again = this.#dice.oneIn(3) ? this.#running[0]?.ask.pod : undefined;
-    const leading = this.#dice.oneIn(3) ? this.#cluster.findLeader()?.pod : undefined;
+    const again = this.#random.oneIn(3) ? this.#running[0]?.ask.pod : undefined;
+    const leading = this.#random.oneIn(3) ? this.#cluster.findLeader()?.pod : undefined;
     const wanted = again ?? leading;
-    const member = standing.find(({ pod }) => pod === wanted) ?? this.#dice.pick(standing);
+    const member = standing.find(({ pod }) => pod === wanted) ?? this.#random.pick(standing);
     const ask: Ask = {
-      guard: this.#dice.below(2),
+      guard: this.#random.below(2),
       pod: member.pod,
       uid: member.uid ?? '',
-      operation: this.#dice.pick(['delete', 'eviction']),
+      operation: this.#random.pick(['delete', 'eviction']),
       startedMs: this.#world.nowMs,
       byOperator: this.#isFromOperator(),
       byCollector: this.#isFromCollector(),
@@ -191,15 +191,15 @@ class Simulation {
   }
 
   #isFromCollector(): boolean {
-    return this.#world.surroundings.collector === true && !this.#dice.oneIn(4);
+    return this.#world.surroundings.collector === true && !this.#random.oneIn(4);
   }
 
   #isFromOperator(): boolean {
-    return this.#world.surroundings.operator === true && this.#dice.oneIn(4);
+    return this.#world.surroundings.operator === true && this.#random.oneIn(4);
   }
 
   #step(): void {
-    const running = this.#dice.pick(this.#running);
+    const running = this.#random.pick(this.#running);
     const { done, value } = running.steps.next();
     if (done !== true) return;
     this.#running = this.#running.filter((one) => one !== running);
@@ -306,11 +306,11 @@ class Simulation {
   #use(): void {
     this.#forgetLate();
     if (this.#pending.length === 0) return;
-    const pending = this.#dice.pick(this.#pending);
+    const pending = this.#random.pick(this.#pending);
     this.#pending = this.#pending.filter((one) => one !== pending);
     const { ask } = pending.permit;
     const member = this.#cluster.getMember(ask.pod);
-    const isRefused = this.#world.surroundings.slowProbes ? !this.#dice.oneIn(4) : this.#dice.oneIn(4);
+    const isRefused = this.#world.surroundings.slowProbes ? !this.#random.oneIn(4) : this.#random.oneIn(4);
     if (isRefused) return this.#record(`something else refuses ${ask.pod}`);
     if (member.uid !== ask.uid || member.terminating) return;
     if (!['Suspended', 'ExemptCaller'].includes(pending.permit.reason)) this.#checkLeader(pending.permit, member);
@@ -332,7 +332,7 @@ class Simulation {
   // ---- the cluster's own life ----
 
   #repair(): void {
-    const member = this.#dice.pick(this.#cluster.members);
+    const member = this.#random.pick(this.#cluster.members);
     const deeds: readonly (() => void)[] = [
       () => this.#cluster.heartbeat(),
       () => this.#cluster.heartbeat(),
@@ -345,7 +345,7 @@ class Simulation {
       () => this.#cluster.members.forEach((one) => (one.group = 0)),
       () => this.#world.cutOff.forEach((cut) => cut.clear()),
     ];
-    this.#dice.pick(deeds)();
+    this.#random.pick(deeds)();
   }
 
   #elect(member: Member): void {
@@ -381,18 +381,18 @@ class Simulation {
   }
 
   #injectFault(): void {
-    const member = this.#dice.pick(this.#cluster.members);
+    const member = this.#random.pick(this.#cluster.members);
     const deeds: readonly (() => void)[] = [
       () => this.#crash(member),
       () => (member.paused = true),
-      () => (member.group = this.#dice.below(2)),
-      () => this.#dice.pick(this.#world.cutOff).add(member.index),
+      () => (member.group = this.#random.below(2)),
+      () => this.#random.pick(this.#world.cutOff).add(member.index),
       () => this.#cluster.elect(member, 'cluster'),
       () => this.#kill(),
       ...this.#listShutdowns(),
       ...this.#listNodeFaults(member),
     ];
-    this.#dice.pick(deeds)();
+    this.#random.pick(deeds)();
     this.#record(`${member.pod}: up ${isActive(member)}, group ${member.group}, names ${member.names}`);
   }
 
@@ -407,13 +407,13 @@ class Simulation {
     const { lostNodes, stalledDisks } = this.#world.surroundings;
     const stall = () => (member.stalledSince ??= this.#cluster.moment);
     if (stalledDisks) return [stall, stall, stall];
-    const lose = () => this.#loseNode([member, this.#dice.pick(this.#cluster.members)]);
+    const lose = () => this.#loseNode([member, this.#random.pick(this.#cluster.members)]);
     return lostNodes ? [lose, lose, () => this.#cutOffFromAll()] : [];
   }
 
   /** The guards can't reach the node. Its members stop, or run on with the others. */
   #loseNode(members: readonly Member[]): void {
-    const runsOn = this.#dice.oneIn(2);
+    const runsOn = this.#random.oneIn(2);
     for (const member of members.filter(({ uid }) => uid !== null)) {
       this.#world.onLostNodes.add(member.uid);
       for (const cut of this.#world.cutOff) cut.add(member.index);
@@ -428,7 +428,7 @@ class Simulation {
   }
 
   #cutOffFromAll(): void {
-    const guard = this.#dice.below(2);
+    const guard = this.#random.below(2);
     for (const { index } of this.#cluster.members) this.#world.cutOff[guard]?.add(index);
     this.#record(`guard ${guard} reaches no member`);
   }
@@ -441,7 +441,7 @@ class Simulation {
   /** A guard's process ends in the middle of a review, and takes nothing back. */
   #kill(): void {
     if (this.#running.length === 0) return;
-    const killed = this.#dice.pick(this.#running);
+    const killed = this.#random.pick(this.#running);
     this.#running = this.#running.filter((one) => one !== killed);
     this.#record(`guard ${killed.ask.guard} is killed while it judges ${killed.ask.pod}`);
   }
@@ -449,6 +449,6 @@ class Simulation {
   #crash(member: Member): void {
     if (!member.up) return;
     this.#cluster.stop(member);
-    if (this.#dice.oneIn(2)) this.#world.containersDown.add(member.pod);
+    if (this.#random.oneIn(2)) this.#world.containersDown.add(member.pod);
   }
 }

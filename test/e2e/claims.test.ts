@@ -17,7 +17,7 @@ import { until } from '../harness/processes/until.ts';
 
 const REFUSED = 'admission webhook "claims.etcd-guard.io" denied the request: ';
 /** How often somebody deletes all claims. */
-const SLIPS = 8;
+const MISTAKES = 8;
 /** A step that takes this long hangs. The limit leaves room for etcd's elections on an overloaded machine. */
 const HANGS_MS = 300_000;
 const PODS = '/api/v1/namespaces/default/pods';
@@ -143,7 +143,7 @@ describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
       client.close();
     };
     const deleteClaimsByMistake = async (): Promise<void> => {
-      for (let n = 0; n < SLIPS; n += 1) {
+      for (let n = 0; n < MISTAKES; n += 1) {
         const { stdout, stderr } = await api.kubectl('delete', 'pvc', '--all', '--wait=false');
         said.push(stdout, stderr);
         await delay(500);
@@ -160,12 +160,12 @@ describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
     };
     const beside = [write(), keepReplacing()];
     try {
-      const slips = deleteClaimsByMistake();
+      const mistakes = deleteClaimsByMistake();
       await api.kubectl('rollout', 'restart', 'statefulset/db');
       for (const { name } of db.etcd.members) {
         await until(`${name} is evicted`, () => evict(name), { timeoutMs: HANGS_MS });
       }
-      await slips;
+      await mistakes;
       await until('enough is written', () => written.length > 20, { timeoutMs: HANGS_MS });
       await until('all is well again', isWell, { timeoutMs: HANGS_MS });
     } finally {

@@ -39,7 +39,7 @@ import {
   wereFive,
 } from './steps.ts';
 import { sweepController, sweepReview, type ControllerScene, type Request, type ReviewScene } from './sweep.ts';
-import { CONTEXT, ignore, review, type World } from './world.ts';
+import { CONTEXT, ignore, review, type GuardedStatefulSet } from './guarded-stateful-set.ts';
 
 const metrics = new Metrics('test');
 
@@ -168,12 +168,12 @@ test.each<ReviewScene>([
   expect(await sweepReview(scene)).toEqual([]);
 });
 
-async function updateStatus(world: World): Promise<void> {
-  const guards = watchGuards(world.api, { onChanged: ignore, onDeleted: ignore, onFailed: ignore });
+async function updateStatus(guarded: GuardedStatefulSet): Promise<void> {
+  const guards = watchGuards(guarded.api, { onChanged: ignore, onDeleted: ignore, onFailed: ignore });
   const reconciler = new StatusReconciler({
     ...CONTEXT,
-    api: world.api,
-    reader: world.reader,
+    api: guarded.api,
+    reader: guarded.reader,
     guards,
     readMinorVersion: async () => 34,
     webhookConfiguration: 'etcd-guard',
@@ -185,7 +185,7 @@ async function updateStatus(world: World): Promise<void> {
   });
   guards.start();
   reconciler.start();
-  const { calls } = world.api;
+  const { calls } = guarded.api;
   calls.length = 0;
   for (let step = 0; step < 40 && !calls.some(({ verb }) => verb === 'replace'); step += 1) {
     await vi.advanceTimersByTimeAsync(500);

@@ -2,7 +2,7 @@ import { ApiError } from '../../src/kubernetes/api/api.ts';
 import { sleep } from '../../src/webhook/admission/deadline.ts';
 import type { FakeMember, MoveBehaviour } from '../fakes/etcd.ts';
 import type { FakeApiFault } from '../fakes/fake-kubernetes.ts';
-import { REVIEW_TIMEOUT_MS, type World } from './world.ts';
+import { REVIEW_TIMEOUT_MS, type GuardedStatefulSet } from './guarded-stateful-set.ts';
 
 interface Fault {
   readonly name: string;
@@ -12,7 +12,7 @@ interface Fault {
   readonly lasts?: true;
   /** If set, it is tried only from the first call of its kind. */
   readonly fromStart?: true;
-  readonly strike: (world: World) => FakeApiFault | void;
+  readonly strike: (guarded: GuardedStatefulSet) => FakeApiFault | void;
 }
 
 /** A fault of the call with that index. */
@@ -44,16 +44,16 @@ const FAULTS: readonly Fault[] = [
   {
     name: 'conflicts',
     of: /^(replace|patch|delete) etcdguards/,
-    strike: (world) => world.reserve('etcd-9', { claim: RIVAL_CLAIM }),
+    strike: (guarded) => guarded.reserve('etcd-9', { claim: RIVAL_CLAIM }),
   },
   {
     name: 'conflicts from then on',
     of: /^replace etcdguards/,
     lasts: true,
-    strike(world) {
-      world.reserve('etcd-9', { claim: RIVAL_CLAIM });
+    strike(guarded) {
+      guarded.reserve('etcd-9', { claim: RIVAL_CLAIM });
       // Calls take time, or the deadline would never come.
-      world.api.hold = (_, at) => (at === 'start' ? sleep(700) : undefined);
+      guarded.api.hold = (_, at) => (at === 'start' ? sleep(700) : undefined);
     },
   },
   {
@@ -84,18 +84,18 @@ export function listInjections(calls: readonly string[]): readonly Injection[] {
 }
 
 /** Does the work with the fault, if one is given, and returns the calls that it made. */
-export async function inject(world: World, injection: Injection | null, work: () => Promise<unknown>) {
+export async function inject(guarded: GuardedStatefulSet, injection: Injection | null, work: () => Promise<unknown>) {
   const calls: string[] = [];
   let active = injection;
   const onCall = (verb: string, resource: string) => {
     const index = calls.push(`${verb} ${resource}`) - 1;
-    world.api.hold = () => undefined;
+    guarded.api.hold = () => undefined;
     if (active === null || index < active.index || !active.call.endsWith(` ${resource}`)) return null;
-    return index === active.index || active.fault.lasts ? (active.fault.strike(world) ?? null) : null;
+    return index === active.index || active.fault.lasts ? (active.fault.strike(guarded) ?? null) : null;
   };
-  world.api.fault = ({ verb, plural }) => onCall(verb, plural);
-  world.etcd.hold = (call, at) => {
-    reach('answers')(world);
+  guarded.api.fault = ({ verb, plural }) => onCall(verb, plural);
+  guarded.etcd.hold = (call, at) => {
+    reach('answers')(guarded);
     if (at === 'start') onCall(call, 'etcd');
   };
   await work();

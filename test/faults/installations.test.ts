@@ -21,16 +21,16 @@ import {
   type Installation,
 } from './installations.ts';
 import { claimReserved, edit, guard, PVC, reserved, warn, type Step } from './steps.ts';
-import { World } from './world.ts';
+import { GuardedStatefulSet } from './guarded-stateful-set.ts';
 import { testLong } from '../harness/runner/once.ts';
 
 const RUNS = 1_000 * Number(process.env['FUZZ_TIMES'] ?? 1);
 
 function reviewTarget(it: Installation, ...steps: readonly Step[]) {
-  const world = new World();
-  for (const step of [install(it), ...steps]) step(world);
-  const request = buildDeletion(world.api.at('Pod', getTarget(it)));
-  return reviewPod(new KubernetesSource(world.reader, 'name'), request);
+  const guarded = new GuardedStatefulSet();
+  for (const step of [install(it), ...steps]) step(guarded);
+  const request = buildDeletion(guarded.api.at('Pod', getTarget(it)));
+  return reviewPod(new KubernetesSource(guarded.reader, 'name'), request);
 }
 
 async function deleteTarget(it: Installation, ...steps: readonly Step[]) {
@@ -236,11 +236,11 @@ test.each<[string, Partial<Installation>, ...Step[]]>([
 
 /** The pod's `workingDir` is on its PVC, so etcd's default directory would outlive the pod. */
 function runScript(place: 'pod' | 'ConfigMap', script: string, env: readonly EnvVar[]): Step {
-  return (world) => {
-    startBy(script)(world);
+  return (guarded) => {
+    startBy(script)(guarded);
     const command = place === 'pod' ? ['sh', '-ec', script] : ['sh', '/options/start.sh'];
-    const [etcd] = parsePod(world.api.at('Pod', getTarget(PLAIN))).spec?.containers ?? [];
-    edit('Pod', getTarget(PLAIN), { spec: { containers: [{ ...etcd, command, env }] } })(world);
+    const [etcd] = parsePod(guarded.api.at('Pod', getTarget(PLAIN))).spec?.containers ?? [];
+    edit('Pod', getTarget(PLAIN), { spec: { containers: [{ ...etcd, command, env }] } })(guarded);
   };
 }
 
@@ -276,9 +276,9 @@ describe.each(['pod', 'ConfigMap'] as const)('with a start script in the %s', (p
 });
 
 function editEtcd(fields: Partial<Container>, ...sidecars: readonly Container[]): Step {
-  return (world) => {
-    const [etcd] = parsePod(world.api.at('Pod', getTarget(PLAIN))).spec?.containers ?? [];
-    edit('Pod', getTarget(PLAIN), { spec: { containers: [{ ...etcd, ...fields }, ...sidecars] } })(world);
+  return (guarded) => {
+    const [etcd] = parsePod(guarded.api.at('Pod', getTarget(PLAIN))).spec?.containers ?? [];
+    edit('Pod', getTarget(PLAIN), { spec: { containers: [{ ...etcd, ...fields }, ...sidecars] } })(guarded);
   };
 }
 

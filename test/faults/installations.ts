@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import type { Container, EnvVar } from '../../src/objects/pod.ts';
 import * as objects from '../fakes/kubernetes-objects.ts';
 import { PVC, SET, type Step } from './steps.ts';
-import type { World } from './world.ts';
+import type { GuardedStatefulSet } from './guarded-stateful-set.ts';
 
 /** Start scripts on a ConfigMap that compute the data directory or the config file's path, or write that file. */
 const UNRESOLVED_SOURCES = ['computedDirectory', 'computedFile', 'generatedFile'] as const;
@@ -303,7 +303,7 @@ function buildPod(it: Installation, pod: string, isStruck: boolean) {
   };
 }
 
-function putTestPod({ api }: World, { testPod: phase, testPodHasOwnLabel, image }: Installation): void {
+function putTestPod({ api }: GuardedStatefulSet, { testPod: phase, testPodHasOwnLabel, image }: Installation): void {
   const containers = [{ name: 'test', image, command: ['etcdctl', '--endpoints=etcd:2379', 'endpoint', 'health'] }];
   const state = phase === 'Running' ? { running: {} } : { terminated: { exitCode: phase === 'Failed' ? 1 : 0 } };
   api.put(
@@ -315,7 +315,7 @@ function putTestPod({ api }: World, { testPod: phase, testPodHasOwnLabel, image 
   );
 }
 
-function putNeighbour({ api }: World, name: string): void {
+function putNeighbour({ api }: GuardedStatefulSet, name: string): void {
   const pods = listPods(name, PLAIN);
   const { containers } = objects.claimingSpec('');
   const flags = ['--listen-client-urls=http://0.0.0.0:2379', `--initial-cluster=${listPeers(name, pods)}`];
@@ -339,12 +339,12 @@ function putNeighbour({ api }: World, name: string): void {
   }
 }
 
-function putBystanders(world: World, it: Installation): void {
-  if (it.testPod !== null) putTestPod(world, it);
-  if (it.neighbour !== null) putNeighbour(world, getNeighbour(it));
+function putBystanders(guarded: GuardedStatefulSet, it: Installation): void {
+  if (it.testPod !== null) putTestPod(guarded, it);
+  if (it.neighbour !== null) putNeighbour(guarded, getNeighbour(it));
 }
 
-function putClaim({ api }: World, { claim, protection }: Installation, pod: string): void {
+function putClaim({ api }: GuardedStatefulSet, { claim, protection }: Installation, pod: string): void {
   const name = `data-${pod}`;
   const deletedSet = { ...SET, uid: 'uid-of-deleted-set' };
   const ownPod = { apiVersion: 'v1', kind: 'Pod', name: pod, uid: `uid-of-${pod}` };
@@ -374,17 +374,17 @@ function buildPolicy({ protection, size, accident }: Installation) {
 /** Sets up the installation after its accident. With `sidecarsCrash` etcd runs on, out of etcd-guard's reach. */
 export function install(traits: Partial<Installation>): Step {
   const it = { ...PLAIN, ...traits };
-  return (world) => {
-    const pods = world.resize(it.size, it.firstOrdinal);
-    const { api, etcd } = world;
+  return (guarded) => {
+    const pods = guarded.resize(it.size, it.firstOrdinal);
+    const { api, etcd } = guarded;
     const isNodeLost = it.accident === 'lostNode' || it.accident === 'outOfService';
     const struck = isNodeLost ? pods.slice(Math.floor(it.size / 2)) : pods;
     for (const pod of pods) {
       api.put(buildPod(it, pod, struck.includes(pod)));
-      putClaim(world, it, pod);
+      putClaim(guarded, it, pod);
     }
     for (const pod of struck) etcd.stop(pod);
-    putBystanders(world, it);
+    putBystanders(guarded, it);
     api.put(objects.claimObject('spare'));
     api.put(objects.nodeObject('struck', { ready: !isNodeLost, outOfService: it.accident === 'outOfService' }));
     api.merge('EtcdGuard', 'etcd', { spec: { policy: buildPolicy(it) } });

@@ -6,7 +6,7 @@ import { Metrics } from '../../src/telemetry/metrics.ts';
 import { createPodReviewHandler } from '../../src/webhook/admission/pod-handler.ts';
 import { edit, oneDown, shutdown } from './steps.ts';
 import { sweepReview, type Request } from './sweep.ts';
-import { CONTEXT, review } from './world.ts';
+import { CONTEXT, review } from './guarded-stateful-set.ts';
 
 const GROUP = 'etcd.example.com';
 const OWNER = { apiVersion: `${GROUP}/v1`, kind: 'EtcdMember', name: 'etcd-1', uid: 'owner', controller: true };

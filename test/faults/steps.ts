@@ -1,10 +1,10 @@
 /** The steps from which the scenes of the sweep are built. */
 import type { Json } from '../../src/text/json.ts';
 import * as objects from '../fakes/kubernetes-objects.ts';
-import { PODS, type World } from './world.ts';
+import { PODS, type GuardedStatefulSet } from './guarded-stateful-set.ts';
 
-/** A change of the healthy world. */
-export type Step = (world: World) => unknown;
+/** A change of the healthy StatefulSet. */
+export type Step = (guarded: GuardedStatefulSet) => unknown;
 
 export const PVC = 'PersistentVolumeClaim';
 const GOING = { metadata: { deletionTimestamp: '2026-03-04T05:06:07Z' } };
@@ -17,9 +17,9 @@ export const CLAIMS = PODS.map((pod) => ({
 }));
 
 export function all(...steps: readonly Step[]): Step {
-  return (world) => steps.map((step) => step(world));
+  return (guarded) => steps.map((step) => step(guarded));
 }
-export function put(object: Parameters<World['api']['put']>[0]): Step {
+export function put(object: Parameters<GuardedStatefulSet['api']['put']>[0]): Step {
   return ({ api }) => api.put(object);
 }
 export function edit(kind: string, name: string, patch: Json): Step {
@@ -28,8 +28,8 @@ export function edit(kind: string, name: string, patch: Json): Step {
 export function remove(kind: string, name: string): Step {
   return ({ api }) => api.remove(kind, name);
 }
-export function reserved(...entry: Parameters<World['reserve']>): Step {
-  return (world) => world.reserve(...entry);
+export function reserved(...entry: Parameters<GuardedStatefulSet['reserve']>): Step {
+  return (guarded) => guarded.reserve(...entry);
 }
 export const guard = (patch: Json) => edit('EtcdGuard', 'etcd', patch);
 export const policy = (fields: Json) => guard({ spec: { policy: fields } });
@@ -69,7 +69,7 @@ export const neverSeen = all(
 );
 
 /** The pods are etcd-4 to etcd-6. Has to be the first step. */
-export const fromFour: Step = (world) => world.resize(3, 4);
+export const fromFour: Step = (guarded) => guarded.resize(3, 4);
 /** Cached lists miss all later steps. */
 export const cacheLags: Step = ({ api }) => api.stallCache();
 export const unlabelled = (pod: string) => edit('Pod', pod, { metadata: { labels: { app: 'other' } } });

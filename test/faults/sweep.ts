@@ -7,10 +7,10 @@ import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
 import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
 import { inject, listInjections, RIVAL_CLAIM, type Injection } from './faults.ts';
 import type { Step } from './steps.ts';
-import { REVIEW_TIMEOUT_MS, World } from './world.ts';
+import { REVIEW_TIMEOUT_MS, GuardedStatefulSet } from './guarded-stateful-set.ts';
 import { sampleInShortRun } from '../harness/runner/once.ts';
 
-export type Request = (world: World) => Promise<string>;
+export type Request = (guarded: GuardedStatefulSet) => Promise<string>;
 /** A title, the outcome without a fault, the request, and what has happened before. */
 export type ReviewScene = [string, string, Request, ...Step[]];
 /** A title, what the EtcdGuard gains and loses without a fault, and what has happened before. */
@@ -45,7 +45,7 @@ const EXCEPTIONS: readonly RegExp[] = [
 ];
 
 /** Lists what the EtcdGuard holds that protects the quorum or data, and its record of a trial. */
-function listState({ api }: World, sinceMs: number): readonly string[] {
+function listState({ api }: GuardedStatefulSet, sinceMs: number): readonly string[] {
   const guard = api.find('EtcdGuard', 'etcd');
   if (guard === null) return [];
   return [
@@ -83,33 +83,33 @@ const without = (items: readonly string[], others: readonly string[]) => items.f
 
 /** Returns the calls of the work, and a function that lists what the EtcdGuard has gained (+) and lost (-). */
 async function play(steps: readonly Step[], injection: Injection | null, work: Step) {
-  const world = new World();
-  for (const step of steps) step(world);
+  const guarded = new GuardedStatefulSet();
+  for (const step of steps) step(guarded);
   const rival = injection?.fault.name.startsWith('conflicts') ? [`reservation uid-of-${RIVAL_CLAIM}`] : [];
   const sinceMs = Date.now() - 60_000;
-  const before = [...listState(world, sinceMs), ...rival];
-  const calls = await inject(world, injection, async () => {
-    await work(world);
+  const before = [...listState(guarded, sinceMs), ...rival];
+  const calls = await inject(guarded, injection, async () => {
+    await work(guarded);
     // Late writes and releases end within this time.
     await vi.advanceTimersByTimeAsync(60_000);
   });
   vi.clearAllTimers();
   const listChanges = () => {
-    const now = listState(world, sinceMs);
+    const now = listState(guarded, sinceMs);
     const lost = without(before, now.length === 0 ? rival : now);
     return [...without(now, before).map((item) => `+${item}`), ...lost.map((item) => `-${item}`)];
   };
-  return { world, calls, listChanges };
+  return { guarded, calls, listChanges };
 }
 
 async function playReview(steps: readonly Step[], injection: Injection | null, request: Request) {
   let outcome = 'late';
-  const { world, calls, listChanges } = await play(steps, injection, async (given) => {
+  const { guarded, calls, listChanges } = await play(steps, injection, async (given) => {
     const answer = request(given);
     await vi.advanceTimersByTimeAsync(REVIEW_TIMEOUT_MS);
     outcome = await Promise.race([answer, Promise.resolve(outcome)]);
   });
-  return { outcome, calls, changes: listChanges(), leader: world.etcd.leader };
+  return { outcome, calls, changes: listChanges(), leader: guarded.etcd.leader };
 }
 
 /** Returns all harm that the faults do, except what is accepted. */
@@ -147,9 +147,9 @@ export async function sweepController(run: Step, [title, expected, ...steps]: Co
   const usual = await play(steps, null, run);
   expect(usual.listChanges()).toEqual(expected);
   return sweep(title, usual.calls, async (injection) => {
-    const { world, listChanges } = await play(steps, injection, run);
+    const { guarded, listChanges } = await play(steps, injection, run);
     const unexpected = without(listChanges(), expected);
-    if (without(expected, listChanges()).length > 0) await run(world);
+    if (without(expected, listChanges()).length > 0) await run(guarded);
     return [...unexpected, ...without(expected, listChanges()).map((change) => `the next run lacks ${change}`)];
   });
 }

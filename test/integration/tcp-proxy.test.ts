@@ -5,7 +5,7 @@ import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.ts';
 import { Observations } from '../etcd/asking.ts';
 import { secretObject } from '../fakes/kubernetes-objects.ts';
-import { World } from '../faults/world.ts';
+import { GuardedStatefulSet } from '../faults/guarded-stateful-set.ts';
 import { startEtcdCluster, type EtcdCluster, type EtcdMember } from '../harness/etcd/etcd-cluster.ts';
 import { findFreePort } from '../harness/network/loopback.ts';
 import { ManagedProcess } from '../harness/processes/managed-process.ts';
@@ -52,7 +52,7 @@ async function readTlsFiles({ certificates }: EtcdCluster): Promise<Record<strin
 async function startBehindProxies(usesTls: boolean) {
   const etcd = await startEtcdCluster({ clientCertAuth: usesTls });
   onTestFinished(() => etcd.stop());
-  const { api } = new World();
+  const { api } = new GuardedStatefulSet();
   const addresses: Record<string, string> = {};
   for (const member of etcd.members) {
     addresses[member.name] = await startProxy(member);

@@ -14,7 +14,7 @@ const LIMIT = 2_000_000;
 /** Alone on a processor the largest takes up to a minute. */
 const TIMEOUT_MS = 900_000;
 
-const CALM: Partial<Surroundings> = { handOffs: false };
+const NO_HAND_OFFS: Partial<Surroundings> = { handOffs: false };
 /** As most reviews read; one that hands leadership over lists the pods. */
 const GETS: Partial<Protocol> = { podsReadBy: 'gets' };
 
@@ -44,10 +44,10 @@ describe('the reservation protocol, explored exhaustively', { timeout: TIMEOUT_M
   test.each<Case>([
     // A million states each. No change outside of this folder can alter the result.
     ...casesNightly<Case>([
-      ['two requests for followers, with each pod read by its own GET', CALM, GETS],
+      ['two requests for followers, with each pod read by its own GET', NO_HAND_OFFS, GETS],
       ['two requests, with hand-offs', {}],
     ]),
-    ['members on nodes that reboot after their drain', { ...CALM, reboots: 'cordoned' }],
+    ['members on nodes that reboot after their drain', { ...NO_HAND_OFFS, reboots: 'cordoned' }],
     ['elections at any time', { handOffs: false, elections: true }],
   ])("never allows too many deletions, nor the leader's: %s", (_, surroundings, protocol = {}) => {
     const { counterexample, states } = run(protocol, surroundings);
@@ -65,28 +65,28 @@ const BY_GETS = ['0 GETs etcd-0', '0 GETs etcd-1', '0 GETs etcd-2'];
  * shorten the search, which would take hundreds of thousands of states from the beginning.
  */
 const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, (readonly string[])?][] = [
-  ['the ledger is written without compare-and-swap', { compareAndSwap: false }, CALM],
-  ['pods are read before the ledger', { order: ['pods', 'ledger'] }, CALM],
-  ['only the ledger is read again after a conflict', { readsAllAgain: false }, CALM],
+  ['the ledger is written without compare-and-swap', { compareAndSwap: false }, NO_HAND_OFFS],
+  ['pods are read before the ledger', { order: ['pods', 'ledger'] }, NO_HAND_OFFS],
+  ['only the ledger is read again after a conflict', { readsAllAgain: false }, NO_HAND_OFFS],
   [
     'entries grow older while the pods are read',
     { ...GETS, agesOfLedger: false },
-    CALM,
+    NO_HAND_OFFS,
     [...listAllowSteps(1, BY_GETS), 'something else refuses 0', HALF_A_MINUTE, HALF_A_MINUTE],
   ],
   [
     'pods that the ledger names are read only if they are already known',
     { ...GETS, readsPodsOfLedger: false },
-    CALM,
+    NO_HAND_OFFS,
     listAllowSteps(1, BY_GETS),
   ],
-  ['pods come from a watch', { ...GETS, readsPodsLive: false }, CALM, listAllowSteps(1, BY_GETS)],
-  ['entries expire after a minute and a half', { entryEndsAt: 3 }, CALM],
-  ["a pod's own entry is reused for a minute and a half", { reusedUntil: 3 }, CALM],
-  ['an entry is renewed without a write', { renews: false }, CALM],
-  ['nothing is reserved', { reservesFirst: false }, CALM],
-  ['a reserved member counts as healthy', { reservedCount: false }, CALM],
-  ['a terminating member counts as healthy', { seesTerminating: false }, CALM],
+  ['pods come from a watch', { ...GETS, readsPodsLive: false }, NO_HAND_OFFS, listAllowSteps(1, BY_GETS)],
+  ['entries expire after a minute and a half', { entryEndsAt: 3 }, NO_HAND_OFFS],
+  ["a pod's own entry is reused for a minute and a half", { reusedUntil: 3 }, NO_HAND_OFFS],
+  ['an entry is renewed without a write', { renews: false }, NO_HAND_OFFS],
+  ['nothing is reserved', { reservesFirst: false }, NO_HAND_OFFS],
+  ['a reserved member counts as healthy', { reservedCount: false }, NO_HAND_OFFS],
+  ['a terminating member counts as healthy', { seesTerminating: false }, NO_HAND_OFFS],
   ["a pod's own entry is trusted without confirming it", { keeps: false }],
   ['the entry of a hand-off is not rewritten when another review is allowed under it', { rewrites: false }],
   [
@@ -153,9 +153,9 @@ describe('the candidate of a hand-off', () => {
 
 /** The protocol's assumptions, each with what goes wrong without it. */
 const ASSUMPTIONS: readonly [string, Partial<Surroundings>][] = [
-  ['an API request lives for less than a minute', { ...CALM, requestLives: 3 }],
-  ['a deletion allowed for a pod is not applied to its successor', { ...CALM, evictionsByName: true }],
-  ['a drained node takes no stand-in before it has rebooted', { ...CALM, reboots: 'open' }],
+  ['an API request lives for less than a minute', { ...NO_HAND_OFFS, requestLives: 3 }],
+  ['a deletion allowed for a pod is not applied to its successor', { ...NO_HAND_OFFS, evictionsByName: true }],
+  ['a drained node takes no stand-in before it has rebooted', { ...NO_HAND_OFFS, reboots: 'open' }],
   ['etcd does not complete a leadership move that was abandoned', { lateMoves: true }],
 ];
 

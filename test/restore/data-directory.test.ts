@@ -6,7 +6,7 @@ import { RefusalError } from '../../src/restore/plan/refusals.ts';
 import { readSettings, type DataLocation } from '../../src/restore/plan/settings.ts';
 import { FROM_FILE, runCommand, type Call } from './fake-ports.ts';
 import { buildMember } from './objects.ts';
-import { LAST_NIGHT, listBelow, OLD, World } from './world.ts';
+import { LAST_NIGHT, listBelow, OLD, SimulatedMembers } from './simulated-members.ts';
 
 const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
 const UNDO = { kind: 'undo' } as const;
@@ -184,27 +184,27 @@ describe("with etcd's files in /data/etcd", () => {
 });
 
 test('files elsewhere on one volume stop a restore, but not the listing', async () => {
-  const [world, location] = [new World(), guess('/v/data')];
-  world.replacePod('kv-2', 'replaced');
-  world.write(world.getPod('kv-2'), OLD, toLayout('/v/other'));
-  expect(await runCommand(world, { kind: 'list' }, { location })).toMatchObject({ exitCode: 0 });
-  expect(await runCommand(world, FROM_FILE, { location })).toMatchObject({ exitCode: 1 });
+  const [simulated, location] = [new SimulatedMembers(), guess('/v/data')];
+  simulated.replacePod('kv-2', 'replaced');
+  simulated.write(simulated.getPod('kv-2'), OLD, toLayout('/v/other'));
+  expect(await runCommand(simulated, { kind: 'list' }, { location })).toMatchObject({ exitCode: 0 });
+  expect(await runCommand(simulated, FROM_FILE, { location })).toMatchObject({ exitCode: 1 });
 });
 
 test.each([certain('/v/real'), guess('/v/real')])(
   'a restore that began outside the $kind directory can only be undone once a volume is replaced',
   async (location) => {
-    const { calls } = await runCommand(new World({ isIdle: true }), FROM_FILE);
+    const { calls } = await runCommand(new SimulatedMembers({ isIdle: true }), FROM_FILE);
     const lastRename = calls.findLastIndex((call) => call.startsWith('move'));
-    const world = new World({ isIdle: true });
-    await runCommand(world, FROM_FILE, { after: ({ index, kill }: Call) => void (index === lastRename && kill()) });
-    world.replacePod('kv-2', 'replaced');
-    world.write(world.getPod('kv-2'), OLD, toLayout('/v/real'));
-    const before = new Map(world.getPod('kv-2').disk);
-    expect((await runCommand(world, FROM_FILE, { location })).said).toContain('Run --undo, and restore again');
-    expect(await runCommand(world, UNDO, { location })).toMatchObject({ exitCode: 0 });
-    expect(world.getPod('kv-2').disk).toEqual(before);
-    expect(world.read(world.getPod('kv-0'))).toEqual(OLD);
+    const simulated = new SimulatedMembers({ isIdle: true });
+    await runCommand(simulated, FROM_FILE, { after: ({ index, kill }: Call) => void (index === lastRename && kill()) });
+    simulated.replacePod('kv-2', 'replaced');
+    simulated.write(simulated.getPod('kv-2'), OLD, toLayout('/v/real'));
+    const before = new Map(simulated.getPod('kv-2').disk);
+    expect((await runCommand(simulated, FROM_FILE, { location })).said).toContain('Run --undo, and restore again');
+    expect(await runCommand(simulated, UNDO, { location })).toMatchObject({ exitCode: 0 });
+    expect(simulated.getPod('kv-2').disk).toEqual(before);
+    expect(simulated.read(simulated.getPod('kv-0'))).toEqual(OLD);
   },
 );
 
@@ -218,19 +218,19 @@ test("the undo of such a restore renames neither the new volume's data nor its W
 test.each<DataLocation>([guess('/v/other'), { kind: 'certain', layout: toLayout('/v/other'), mayBeOverridden: true }])(
   'a wrong directory ($kind) stops no member and writes nothing, even with --force',
   async (location) => {
-    const world = new World();
-    const { exitCode, said } = await runCommand(world, FROM_FILE, { location });
-    expect([exitCode, world.stops, world.getPod('kv-0').disk.size]).toEqual([1, 0, 2]);
+    const simulated = new SimulatedMembers();
+    const { exitCode, said } = await runCommand(simulated, FROM_FILE, { location });
+    expect([exitCode, simulated.stops, simulated.getPod('kv-0').disk.size]).toEqual([1, 0, 2]);
     expect(said).toContain('-- --data-dir=');
   },
 );
 
 test('a survivor confirms the guess for two empty members, and the undo leaves them without a directory', async () => {
-  const [world, location] = [new World(), guess('/v/data')];
-  for (const pod of ['kv-1', 'kv-2']) world.replacePod(pod, 'replaced');
-  expect(await runCommand(world, FROM_MEMBER, { location })).toMatchObject({ exitCode: 0 });
-  expect(await runCommand(world, UNDO, { location })).toMatchObject({ exitCode: 0 });
-  expect(listBelow(world.getPod('kv-1'), '/v/data')).toEqual([]);
+  const [simulated, location] = [new SimulatedMembers(), guess('/v/data')];
+  for (const pod of ['kv-1', 'kv-2']) simulated.replacePod(pod, 'replaced');
+  expect(await runCommand(simulated, FROM_MEMBER, { location })).toMatchObject({ exitCode: 0 });
+  expect(await runCommand(simulated, UNDO, { location })).toMatchObject({ exitCode: 0 });
+  expect(listBelow(simulated.getPod('kv-1'), '/v/data')).toEqual([]);
 });
 
 describe.each([certain('/v/other'), guess('/v/data'), oneOf()])(
@@ -240,16 +240,16 @@ describe.each([certain('/v/other'), guess('/v/data'), oneOf()])(
       [FROM_FILE, LAST_NIGHT],
       [UNDO, OLD],
     ])('%j ends a restore that was killed at any rename', async (task, { writes }) => {
-      const { calls } = await runCommand(new World({ isIdle: true }), FROM_FILE);
+      const { calls } = await runCommand(new SimulatedMembers({ isIdle: true }), FROM_FILE);
       const renames = [...calls.keys()].filter(
         (at) => at > calls.indexOf('stop kv-0') && calls[at]?.startsWith('move'),
       );
       expect(renames).toHaveLength(9);
       for (const rename of renames) {
-        const world = new World({ isIdle: true });
-        await runCommand(world, FROM_FILE, { after: ({ index, kill }: Call) => void (index === rename && kill()) });
-        expect(await runCommand(world, task, { location })).toMatchObject({ exitCode: 0 });
-        expect(world.pods.map((pod) => world.read(pod)?.writes)).toEqual([writes, writes, writes]);
+        const simulated = new SimulatedMembers({ isIdle: true });
+        await runCommand(simulated, FROM_FILE, { after: ({ index, kill }: Call) => void (index === rename && kill()) });
+        expect(await runCommand(simulated, task, { location })).toMatchObject({ exitCode: 0 });
+        expect(simulated.pods.map((pod) => simulated.read(pod)?.writes)).toEqual([writes, writes, writes]);
       }
     });
   },

@@ -1,4 +1,4 @@
-// One run of the command in a World. Before and after each call a hook may fail it, kill the run or change the world.
+// One run of the command against simulated members. Before and after each call a hook may fail it, kill the run or change them.
 import { createHash } from 'node:crypto';
 import type { Layout } from '../../src/restore/plan/folders.ts';
 import type { Member } from '../../src/restore/plan/members.ts';
@@ -19,7 +19,15 @@ import {
 } from '../../src/restore/run/ports.ts';
 import { run } from '../../src/restore/run/run.ts';
 import { buildClaim, buildStatefulSet, IMAGE, SETTINGS, TARGET } from './objects.ts';
-import { DATABASE_BYTES, LAST_NIGHT, listBelow, OLD, type Data, type FakePod, type World } from './world.ts';
+import {
+  DATABASE_BYTES,
+  LAST_NIGHT,
+  listBelow,
+  OLD,
+  type Data,
+  type FakePod,
+  type SimulatedMembers,
+} from './simulated-members.ts';
 
 export interface Call {
   readonly index: number;
@@ -73,8 +81,8 @@ function readSnapshot(file: LocalFile): Data {
   return need(file === ARCHIVE ? null : contents.get(file));
 }
 
-export async function runCommand(world: World, task: Task, options: RunOptions = {}) {
-  const fake = new FakeRun(world, options);
+export async function runCommand(simulated: SimulatedMembers, task: Task, options: RunOptions = {}) {
+  const fake = new FakeRun(simulated, options);
   const request = {
     ...TARGET,
     run: String(runs++),
@@ -100,11 +108,11 @@ class FakeRun {
   readonly calls: string[] = [];
   readonly said: string[] = [];
   hasEnded = false;
-  readonly #world: World;
+  readonly #simulated: SimulatedMembers;
   readonly #options: RunOptions;
 
-  constructor(world: World, options: RunOptions) {
-    this.#world = world;
+  constructor(simulated: SimulatedMembers, options: RunOptions) {
+    this.#simulated = simulated;
     this.#options = options;
   }
 
@@ -118,7 +126,7 @@ class FakeRun {
     const call = { index: this.calls.push(name) - 1, name, kill: this.#kill };
     await this.#options.before?.(call);
     if (this.hasEnded) this.#kill();
-    this.#world.tick();
+    this.#simulated.tick();
     const result = effect();
     this.#options.after?.(call);
     return result;
@@ -126,40 +134,42 @@ class FakeRun {
 
   #inPod<T>(name: string, member: Member, effect: (pod: FakePod) => T): Promise<T> {
     return this.#call(`${name} ${member.name}`, () => {
-      const pod = this.#world.getPod(member.name);
+      const pod = this.#simulated.getPod(member.name);
       if (pod.uid !== member.uid) throw new StepError('gone', `${pod.name} was deleted`);
       return effect(pod);
     });
   }
 
   #checkDown(pod: FakePod, what: string): void {
-    if (pod.isRunning) this.#world.violations.push(`${what} beside the running ${pod.name}`);
+    if (pod.isRunning) this.#simulated.violations.push(`${what} beside the running ${pod.name}`);
   }
 
   createPorts(): Ports {
-    const world = this.#world;
+    const simulated = this.#simulated;
     return {
       kubernetes: this.#createKubernetes(),
       openVolume: (_, member) => this.#inPod('open', member, () => this.#createMount(member)),
       openScratchPod: () =>
         this.#call('openScratchPod', () => {
-          if (world.setting.hasNoScratchPod) throw new Error('forbidden');
+          if (simulated.setting.hasNoScratchPod) throw new Error('forbidden');
           return this.#createSandbox(null).sandbox;
         }),
       keep: (file, path) =>
         this.#call('keep', () => {
-          const renamedTo = world.files.has(path) ? `${path}.${world.files.size}` : null;
-          if (renamedTo !== null) world.files.set(renamedTo, need(world.files.get(path)));
-          world.files.set(path, need(contents.get(file)));
+          const renamedTo = simulated.files.has(path) ? `${path}.${simulated.files.size}` : null;
+          if (renamedTo !== null) simulated.files.set(renamedTo, need(simulated.files.get(path)));
+          simulated.files.set(path, need(contents.get(file)));
           return Object.assign(toFile(need(contents.get(file)), path), renamedTo === null ? {} : { renamedTo });
         }),
       findKept: (path) =>
-        this.#call('findKept', () => (world.files.has(path) ? toFile(need(world.files.get(path)), path) : null)),
+        this.#call('findKept', () =>
+          simulated.files.has(path) ? toFile(need(simulated.files.get(path)), path) : null,
+        ),
       confirm: () => this.#call('confirm', () => true),
-      sleep: (ms) => this.#call('sleep', () => world.wait(ms)),
+      sleep: (ms) => this.#call('sleep', () => simulated.wait(ms)),
       say: (text) => void this.said.push(text),
       throwIfInterrupted: () => void (this.hasEnded && this.#kill()),
-      now: () => world.nowMs,
+      now: () => simulated.nowMs,
       repeat: () => () => undefined,
       checkCanKeep: () => Promise.resolve(),
       discard: () => Promise.resolve(),
@@ -169,28 +179,28 @@ class FakeRun {
   }
 
   #createKubernetes(): Kubernetes {
-    const world = this.#world;
+    const simulated = this.#simulated;
     const findNode = (name: string): Node | null => {
-      const { node } = world.getPod(name.replace('node-of-', ''));
+      const { node } = simulated.getPod(name.replace('node-of-', ''));
       const conditions = [{ type: 'Ready', status: node === 'silent' ? 'Unknown' : 'True' }];
       return node === 'deleted' ? null : { metadata: { name }, status: { conditions } };
     };
     return {
       readStatefulSet: () =>
         this.#call('readStatefulSet', () =>
-          buildStatefulSet({}, { annotations: world.annotations, resourceVersion: String(world.version) }),
+          buildStatefulSet({}, { annotations: simulated.annotations, resourceVersion: String(simulated.version) }),
         ),
       annotate: (annotations, version) =>
         this.#call('annotate', () => {
-          if (version !== String(world.version)) return null;
-          const merged = Object.entries({ ...world.annotations, ...annotations });
-          world.annotations = Object.fromEntries(
+          if (version !== String(simulated.version)) return null;
+          const merged = Object.entries({ ...simulated.annotations, ...annotations });
+          simulated.annotations = Object.fromEntries(
             merged.flatMap(([key, value]) => (value === null ? [] : [[key, value]])),
           );
-          return String(++world.version);
+          return String(++simulated.version);
         }),
-      listPods: () => this.#call('listPods', () => world.pods.map((pod) => world.toObject(pod))),
-      listClaims: () => this.#call('listClaims', () => world.pods.map(({ name }) => buildClaim(name))),
+      listPods: () => this.#call('listPods', () => simulated.pods.map((pod) => simulated.toObject(pod))),
+      listClaims: () => this.#call('listClaims', () => simulated.pods.map(({ name }) => buildClaim(name))),
       readSeenIndexes: () => this.#call('readSeenIndexes', () => new Map()),
       readNode: (name) => this.#call('readNode', () => findNode(name)),
       listNodes: (selector) => this.#call('listNodes', () => [findNode(selector.replace(/.*=/, '')) ?? []].flat()),
@@ -199,14 +209,14 @@ class FakeRun {
           const node = { key: 'kubernetes.io/hostname', operator: 'In', values: [name.replace('pv-', 'node-of-')] };
           return { spec: { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [node] }] } } } };
         }),
-      deletePod: (member) => this.#inPod('deletePod', member, ({ name }) => world.replacePod(name)),
+      deletePod: (member) => this.#inPod('deletePod', member, ({ name }) => simulated.replacePod(name)),
       setImage: (member, image, mode) =>
         this.#inPod(mode ?? (image === IMAGE ? 'start' : 'stop'), member, (pod) => {
-          if (world.setting.admittedImages?.test(image) === false) throw new Error('denied by the policy');
+          if (simulated.setting.admittedImages?.test(image) === false) throw new Error('denied by the policy');
           if (mode === 'dry-run') return;
           pod.image = image;
-          if (image === IMAGE) world.start(pod);
-          else world.stops++;
+          if (image === IMAGE) simulated.start(pod);
+          else simulated.stops++;
         }),
     };
   }
@@ -214,7 +224,7 @@ class FakeRun {
   #createMount(member: Member): Mount {
     return {
       member,
-      location: this.#options.location ?? { kind: 'certain', layout: this.#world.layout },
+      location: this.#options.location ?? { kind: 'certain', layout: this.#simulated.layout },
       sandbox: this.#createSandbox(member).sandbox,
       search: () => this.#inPod('search', member, search),
       withLayout: (layout) => this.#createVolume(member, layout),
@@ -222,19 +232,19 @@ class FakeRun {
   }
 
   #createVolume(member: Member, layout: Layout): Volume {
-    const world = this.#world;
+    const simulated = this.#simulated;
     const step = <T>(name: string, effect: (pod: FakePod) => T) => this.#inPod(name, member, effect);
     const needSpace = (): void => {
-      if (world.isFull) throw new StepError('no-room', 'no space is left');
+      if (simulated.isFull) throw new StepError('no-room', 'no space is left');
     };
     const serve = (pod: FakePod): Data => {
-      if (!world.getQuorum().includes(pod)) throw new Error('no leader');
-      return need(world.read(pod));
+      if (!simulated.getQuorum().includes(pod)) throw new Error('no leader');
+      return need(simulated.read(pod));
     };
-    const { removesMemberOnStop = false, quotaBytes, outsider, version = '3.6' } = world.setting;
+    const { removesMemberOnStop = false, quotaBytes, outsider, version = '3.6' } = simulated.setting;
     const quota = quotaBytes === undefined ? null : { bytes: quotaBytes, isCertain: true };
     const download = (data: Data): LocalFile => {
-      world.countTransfer();
+      simulated.countTransfer();
       return toFile(data);
     };
     const { sandbox, hold } = this.#createSandbox(member);
@@ -244,9 +254,9 @@ class FakeRun {
       version,
       sandbox,
       settings: { ...SETTINGS, layout, peerUrls: `http://${member.name}`, quota, removesMemberOnStop },
-      ask: () => step('ask', (pod) => ask(world, pod)),
-      hasQuorum: () => step('hasQuorum', (pod) => world.getQuorum().includes(pod)),
-      listPeers: () => step('listPeers', () => listPeers(world)),
+      ask: () => step('ask', (pod) => ask(simulated, pod)),
+      hasQuorum: () => step('hasQuorum', (pod) => simulated.getQuorum().includes(pod)),
+      listPeers: () => step('listPeers', () => listPeers(simulated)),
       probePeer: (url) =>
         step('probePeer', () => {
           if (url === OUTSIDER.urls[0] && outsider === 'is dead') return null;
@@ -254,21 +264,23 @@ class FakeRun {
         }),
       saveSnapshot: (copy) =>
         step('saveSnapshot', (pod) => {
-          const file = download(readApplied(world, pod));
+          const file = download(readApplied(simulated, pod));
           if (copy === 'keep-copy') hold(file);
           return file;
         }),
       saveArchive: (files) =>
         step('saveArchive', (pod) => {
-          if (world.getQuorum().includes(pod) && world.setting.loginProblem) throw new StepError('changed', 'changed');
-          return download(need(files.wal === '/dev/null' ? pod.disk.get(files.snap) : world.read(pod, files)));
+          if (simulated.getQuorum().includes(pod) && simulated.setting.loginProblem)
+            throw new StepError('changed', 'changed');
+          return download(need(files.wal === '/dev/null' ? pod.disk.get(files.snap) : simulated.read(pod, files)));
         }),
       hasWal: (folder) => step('hasWal', ({ disk }) => disk.has(folder)),
       measureDatabase: () => step('measureDatabase', ({ disk }) => (disk.get(layout.snap) ? DATABASE_BYTES : 0)),
-      measureCopy: () => step('measureCopy', () => (world.setting.lacksInPod === 'no-room' ? 3 : 1) * DATABASE_BYTES),
+      measureCopy: () =>
+        step('measureCopy', () => (simulated.setting.lacksInPod === 'no-room' ? 3 : 1) * DATABASE_BYTES),
       measureFreeSpace: () =>
         step('measureFreeSpace', () => {
-          const free = 140 * 2 ** 20 + (world.setting.spaceForCopies ?? 10) * DATABASE_BYTES;
+          const free = 140 * 2 ** 20 + (simulated.setting.spaceForCopies ?? 10) * DATABASE_BYTES;
           return { data: free, wal: free, work: free };
         }),
       measure: (files) => step('measure', ({ disk }) => (disk.get(files.snap) ? 1 : 0)),
@@ -283,8 +295,8 @@ class FakeRun {
           needSpace();
           // There has to be space for the file, and for unpacking it.
           const sources = [...disk].filter(([name, data]) => data !== null && name.includes('.source-'));
-          if (sources.length + 2 > (world.setting.spaceForCopies ?? 10)) throw new StepError('no-room', 'no room');
-          if (!sandbox.holds(file)) world.countTransfer();
+          if (sources.length + 2 > (simulated.setting.spaceForCopies ?? 10)) throw new StepError('no-room', 'no room');
+          if (!sandbox.holds(file)) simulated.countTransfer();
           hold(null);
           disk.set(path, readSnapshot(file));
         }),
@@ -294,9 +306,9 @@ class FakeRun {
           this.#checkDown(pod, 'unpacked');
           needSpace();
           const source = need(pod.disk.get(snapshot));
-          world.write(pod, { ...source, cluster: token, bump: source.bump + bump }, into);
+          simulated.write(pod, { ...source, cluster: token, bump: source.bump + bump }, into);
         }),
-      extract: (archive, into) => step('extract', (pod) => world.write(pod, need(contents.get(archive)), into)),
+      extract: (archive, into) => step('extract', (pod) => simulated.write(pod, need(contents.get(archive)), into)),
       copy: (from, to) =>
         step('copy', (pod) => {
           needSpace();
@@ -327,15 +339,15 @@ class FakeRun {
           const data = serve(pod);
           const held =
             revision > getRevision(data) ? 'future' : summarize(data.writes.slice(0, revision - data.bump - 1));
-          return { clusterId: data.cluster, data: world.isCompacted ? 'compacted' : held };
+          return { clusterId: data.cluster, data: simulated.isCompacted ? 'compacted' : held };
         }),
     };
   }
 
   /** `hold` puts a file into the work folder, or takes it out. */
   #createSandbox(host: Member | null): { sandbox: Sandbox; hold: (file: LocalFile | null) => void } {
-    const world = this.#world;
-    const { lacksInPod, hasBadWals, loginProblem } = world.setting;
+    const simulated = this.#simulated;
+    const { lacksInPod, hasBadWals, loginProblem } = simulated.setting;
     let data: Data | null = null;
     let held: string | null = null;
     const hold = (file: LocalFile | null): void => {
@@ -353,18 +365,18 @@ class FakeRun {
       [data, held] = [database, null];
       return hasBadWals || !hasWal
         ? null
-        : { tail: toTail(data), committed: getRevision(data), peers: listPeers(world) };
+        : { tail: toTail(data), committed: getRevision(data), peers: listPeers(simulated) };
     };
     const sandbox: Sandbox = {
       holds: ({ sha256 }) => held === sha256,
       load: (file) =>
         step('load', () => {
-          if (held !== file.sha256) world.countTransfer();
+          if (held !== file.sha256) simulated.countTransfer();
           hold(file);
         }),
       replay: (file) =>
         step('replay', () => {
-          world.countTransfer();
+          simulated.countTransfer();
           return replay(need(contents.get(file)), true);
         }),
       replayInPlace: ({ snap, wal }) =>
@@ -377,7 +389,7 @@ class FakeRun {
         }),
       save: () =>
         step('save', () => {
-          world.countTransfer();
+          simulated.countTransfer();
           const file = toFile(need(data));
           hold(file);
           return file;
@@ -395,24 +407,24 @@ function search({ disk }: FakePod): string[] {
   ]);
 }
 
-function ask(world: World, pod: FakePod): Reply {
-  const { silent, loginProblem: kind } = world.setting;
-  if (!pod.isRunning || world.read(pod) === null || silent?.includes(pod.name))
+function ask(simulated: SimulatedMembers, pod: FakePod): Reply {
+  const { silent, loginProblem: kind } = simulated.setting;
+  if (!pod.isRunning || simulated.read(pod) === null || silent?.includes(pod.name))
     return { answer: null, loginProblem: null };
   if (kind !== undefined) return { answer: null, loginProblem: { kind, detail: 'etcdserver: authentication failed' } };
-  const data = readApplied(world, pod);
-  const hasLeader = world.getQuorum().includes(pod);
+  const data = readApplied(simulated, pod);
+  const hasLeader = simulated.getQuorum().includes(pod);
   const answer = { clusterId: data.cluster, revision: getRevision(data), appliedIndex: data.writes.length, hasLeader };
   return { answer, loginProblem: null };
 }
 
-function readApplied(world: World, pod: FakePod): Data {
-  const data = need(world.read(pod));
-  const isBehind = data.cluster === OLD.cluster && world.setting.unapplied?.includes(pod.name);
+function readApplied(simulated: SimulatedMembers, pod: FakePod): Data {
+  const data = need(simulated.read(pod));
+  const isBehind = data.cluster === OLD.cluster && simulated.setting.unapplied?.includes(pod.name);
   return isBehind ? { ...data, writes: data.writes.slice(0, -1) } : data;
 }
 
-function listPeers({ pods, setting }: World) {
+function listPeers({ pods, setting }: SimulatedMembers) {
   const own = pods
     .slice(0, setting.isSingle ? 1 : undefined)
     .map(({ name }) => ({ id: name, urls: [`http://${name}`] }));

@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import { StepError } from '../../src/restore/run/ports.ts';
 import { FROM_FILE, runCommand, type Call } from './fake-ports.ts';
-import { OLD, World, type FakePod } from './world.ts';
+import { OLD, SimulatedMembers, type FakePod } from './simulated-members.ts';
 
 const LIST = { kind: 'list' } as const;
 const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
 const EMPTY = { ...OLD, writes: [] };
 
-function loseTwo(node?: FakePod['node']): World {
-  const world = new World();
-  for (const pod of ['kv-1', 'kv-2']) world.loseNode(pod, node);
-  return world;
+function loseTwo(node?: FakePod['node']): SimulatedMembers {
+  const simulated = new SimulatedMembers();
+  for (const pod of ['kv-1', 'kv-2']) simulated.loseNode(pod, node);
+  return simulated;
 }
 
 test('the listing shows the survivor, and the steps for both lost nodes, the save first', async () => {
@@ -24,9 +24,9 @@ test('the listing shows the survivor, and the steps for both lost nodes, the sav
 });
 
 test('a restore prints the same steps, and changes nothing', async () => {
-  const world = loseTwo();
-  const { exitCode, said } = await runCommand(world, FROM_MEMBER);
-  expect([exitCode, world.stops]).toEqual([1, 0]);
+  const simulated = loseTwo();
+  const { exitCode, said } = await runCommand(simulated, FROM_MEMBER);
+  expect([exitCode, simulated.stops]).toEqual([1, 0]);
   expect(said).toMatch(/delete pvc data-kv-1.*delete pvc data-kv-2/s);
 });
 
@@ -47,17 +47,17 @@ test.each(['readPersistentVolume', 'listNodes'])('no PVC is to be deleted if %s 
 });
 
 test('with a quorum, the listing points to the replacement of the member, and prints no deletion', async () => {
-  const world = new World();
-  world.loseNode('kv-2');
-  const { said } = await runCommand(world, LIST);
+  const simulated = new SimulatedMembers();
+  simulated.loseNode('kv-2');
+  const { said } = await runCommand(simulated, LIST);
   expect(said).toContain('#replace-a-member-and-its-volume');
   expect(said).not.toContain('delete');
 });
 
 test.each([LIST, FROM_MEMBER])('no deletion is printed for %j if all volumes are on lost nodes', async (task) => {
-  const world = loseTwo();
-  world.loseNode('kv-0');
-  const { said } = await runCommand(world, task);
+  const simulated = loseTwo();
+  simulated.loseNode('kv-0');
+  const { said } = await runCommand(simulated, task);
   expect(said).toMatch(/the only copy.*Bring node-of-kv-0.*--snapshot FILE/s);
   expect(said).not.toContain('delete');
 });
@@ -66,11 +66,11 @@ describe.each([
   ['responds', []],
   ['crashes', ['kv-0']],
 ])('if the only member within reach is empty and %s', (_, crashing) => {
-  function loseData(): World {
-    const world = new World({ crashing });
-    world.write(world.getPod('kv-0'), EMPTY);
-    for (const pod of ['kv-1', 'kv-2']) world.loseNode(pod);
-    return world;
+  function loseData(): SimulatedMembers {
+    const simulated = new SimulatedMembers({ crashing });
+    simulated.write(simulated.getPod('kv-0'), EMPTY);
+    for (const pod of ['kv-1', 'kv-2']) simulated.loseNode(pod);
+    return simulated;
   }
 
   test.each([LIST, FROM_MEMBER])('no deletion is printed for %j', async (task) => {
@@ -86,10 +86,10 @@ describe.each([
   });
 });
 
-function loseSandbox(): World {
-  const world = new World({ silent: ['kv-0'], hasNoScratchPod: true });
-  for (const pod of ['kv-1', 'kv-2']) world.loseNode(pod);
-  return world;
+function loseSandbox(): SimulatedMembers {
+  const simulated = new SimulatedMembers({ silent: ['kv-0'], hasNoScratchPod: true });
+  for (const pod of ['kv-1', 'kv-2']) simulated.loseNode(pod);
+  return simulated;
 }
 
 describe('if the only member within reach can not be read', () => {
@@ -110,56 +110,57 @@ test.each([
 ])(
   'after nodes are lost during a restore, deletions depend on a stopped survivor that %s',
   async (_, data, deletes) => {
-    const world = loseTwo();
-    world.annotations = { 'etcd-guard.io/restore': 'swap 1 kv-0' };
-    world.write(Object.assign(world.getPod('kv-0'), { isRunning: false }), data);
+    const simulated = loseTwo();
+    simulated.annotations = { 'etcd-guard.io/restore': 'swap 1 kv-0' };
+    simulated.write(Object.assign(simulated.getPod('kv-0'), { isRunning: false }), data);
     for (const task of [FROM_MEMBER, { kind: 'undo' } as const])
-      expect((await runCommand(world, task)).said.includes('delete pvc')).toBe(deletes);
+      expect((await runCommand(simulated, task)).said.includes('delete pvc')).toBe(deletes);
   },
 );
 
 test('a quorum of empty members is not taken for the cluster whose data is on a lost node', async () => {
-  const world = new World({ isIdle: true });
-  for (const pod of ['kv-0', 'kv-1']) world.write(world.getPod(pod), EMPTY);
-  world.loseNode('kv-2');
-  const { said } = await runCommand(world, LIST);
+  const simulated = new SimulatedMembers({ isIdle: true });
+  for (const pod of ['kv-0', 'kv-1']) simulated.write(simulated.getPod(pod), EMPTY);
+  simulated.loseNode('kv-2');
+  const { said } = await runCommand(simulated, LIST);
   expect(said).toMatch(/a quorum, but no data.*kv-2 may have the only copy/s);
   expect(said).not.toMatch(/needs no restore|replace|delete/);
 });
 
 test('a restore of a working etcd with a Pending pod says what it needs, and prints no deletion', async () => {
-  const world = new World();
-  world.loseNode('kv-2', 'unschedulable');
-  const { exitCode, said } = await runCommand(world, FROM_FILE, { force: true });
-  expect([exitCode, world.stops]).toEqual([1, 0]);
+  const simulated = new SimulatedMembers();
+  simulated.loseNode('kv-2', 'unschedulable');
+  const { exitCode, said } = await runCommand(simulated, FROM_FILE, { force: true });
+  expect([exitCode, simulated.stops]).toEqual([1, 0]);
   expect(said).toMatch(/Get kv-2 running.*--snapshot last-night.db --force$/ms);
   expect(said).not.toMatch(/needs no restore|delete/);
 });
 
 test('the listing goes on if a node turns out to be lost while its pod is opened', async () => {
-  const world = new World();
+  const simulated = new SimulatedMembers();
   const before = ({ name }: Call) => {
     if (name !== 'open kv-2') return;
-    world.loseNode('kv-2');
+    simulated.loseNode('kv-2');
     throw new StepError('node-lost', 'lost');
   };
-  expect((await runCommand(world, LIST, { before })).said).toMatch(/^kv-1 +\d.*\nkv-2 .*not read/m);
+  expect((await runCommand(simulated, LIST, { before })).said).toMatch(/^kv-1 +\d.*\nkv-2 .*not read/m);
 });
 
 test.each([
   ['no keys', [], 0],
   ['keys', [1], 1],
 ])('new members whose database has %s and no WAL', async (_, writes, exitCode) => {
-  const world = new World({ crashing: ['kv-1', 'kv-2'] });
-  for (const pod of ['kv-1', 'kv-2']) world.getPod(pod).disk = new Map([[world.layout.snap, { ...OLD, writes }]]);
-  expect(await runCommand(world, FROM_MEMBER, { force: false })).toMatchObject({ exitCode });
+  const simulated = new SimulatedMembers({ crashing: ['kv-1', 'kv-2'] });
+  for (const pod of ['kv-1', 'kv-2'])
+    simulated.getPod(pod).disk = new Map([[simulated.layout.snap, { ...OLD, writes }]]);
+  expect(await runCommand(simulated, FROM_MEMBER, { force: false })).toMatchObject({ exitCode });
 });
 
 test('a single member grows back to three with all its writes, although the new members have no WAL', async () => {
-  const world = new World({ isSingle: true });
-  for (const pod of ['kv-1', 'kv-2']) world.replacePod(pod, 'replaced');
-  expect(await runCommand(world, FROM_MEMBER)).toMatchObject({ exitCode: 0 });
-  expect(world.read(world.getPod('kv-2'))?.writes).toEqual([...world.acknowledged.keys()]);
+  const simulated = new SimulatedMembers({ isSingle: true });
+  for (const pod of ['kv-1', 'kv-2']) simulated.replacePod(pod, 'replaced');
+  expect(await runCommand(simulated, FROM_MEMBER)).toMatchObject({ exitCode: 0 });
+  expect(simulated.read(simulated.getPod('kv-2'))?.writes).toEqual([...simulated.acknowledged.keys()]);
 });
 
 test('the steps do not end with a restore from a volume that they replace', async () => {
@@ -169,20 +170,21 @@ test('the steps do not end with a restore from a volume that they replace', asyn
 });
 
 test('an undo suggests no deletion of the volumes that have the old data', async () => {
-  const world = new World();
-  await runCommand(world, FROM_MEMBER);
-  for (const pod of ['kv-1', 'kv-2']) world.loseNode(pod);
-  const { exitCode, said } = await runCommand(world, { kind: 'undo' });
+  const simulated = new SimulatedMembers();
+  await runCommand(simulated, FROM_MEMBER);
+  for (const pod of ['kv-1', 'kv-2']) simulated.loseNode(pod);
+  const { exitCode, said } = await runCommand(simulated, { kind: 'undo' });
   expect([exitCode, said.includes('is gone from kv-1, kv-2'), said.includes('delete')]).toEqual([1, true, false]);
 });
 
 test("new members that have bootstrapped with the old ID don't replace a survivor that is read after the stop", async () => {
-  const world = new World({ crashing: ['kv-0'], isIdle: true });
+  const simulated = new SimulatedMembers({ crashing: ['kv-0'], isIdle: true });
   for (const pod of ['kv-1', 'kv-2'])
-    world.write(world.getPod(pod), { ...OLD, writes: Array<number>(500).fill(0), bump: -499 });
+    simulated.write(simulated.getPod(pod), { ...OLD, writes: Array<number>(500).fill(0), bump: -499 });
   const before = ({ name }: Call) => {
-    if (/^(saveArchive|replayInPlace) kv-0$/.test(name) && world.stops === 0) throw new StepError('changed', 'changed');
+    if (/^(saveArchive|replayInPlace) kv-0$/.test(name) && simulated.stops === 0)
+      throw new StepError('changed', 'changed');
   };
-  await runCommand(world, FROM_MEMBER, { before });
-  expect(world.read(world.getPod('kv-1'))?.writes).toEqual(OLD.writes);
+  await runCommand(simulated, FROM_MEMBER, { before });
+  expect(simulated.read(simulated.getPod('kv-1'))?.writes).toEqual(OLD.writes);
 });

@@ -4,7 +4,7 @@ import type { Task } from '../../src/restore/plan/next-step.ts';
 import { parseRecord } from '../../src/restore/plan/record.ts';
 import { FROM_ARCHIVE, FROM_FILE, runCommand, type Call, type RunOptions } from './fake-ports.ts';
 import { IMAGE } from './objects.ts';
-import { LAST_NIGHT, OLD, World, type Data, type Setting } from './world.ts';
+import { LAST_NIGHT, OLD, SimulatedMembers, type Data, type Setting } from './simulated-members.ts';
 
 const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
 const UNDO = { kind: 'undo' } as const;
@@ -14,7 +14,7 @@ Error.stackTraceLimit = 3;
 
 interface Fault {
   readonly when: 'before' | 'after';
-  readonly strike: (world: World, call: Call) => void;
+  readonly strike: (simulated: SimulatedMembers, call: Call) => void;
 }
 
 function fail(): never {
@@ -28,11 +28,14 @@ const FAILURES: Readonly<Record<string, Fault>> = {
 };
 const FAULTS: Readonly<Record<string, Fault>> = {
   ...FAILURES,
-  'meets two new pods': { when: 'before', strike: (world) => ['kv-1', 'kv-2'].forEach((pod) => world.replacePod(pod)) },
+  'meets two new pods': {
+    when: 'before',
+    strike: (simulated) => ['kv-1', 'kv-2'].forEach((pod) => simulated.replacePod(pod)),
+  },
   'is killed, and all pods are replaced': {
     when: 'after',
-    strike(world, { kill }) {
-      for (const { name } of world.pods) world.replacePod(name);
+    strike(simulated, { kill }) {
+      for (const { name } of simulated.pods) simulated.replacePod(name);
       kill();
     },
   },
@@ -52,29 +55,29 @@ type Result = Awaited<ReturnType<typeof runCommand>>;
 
 /** Returns what `check` finds wrong after the task has met each fault at each call. */
 async function sweep(
-  create: () => World | Promise<World>,
+  create: () => SimulatedMembers | Promise<SimulatedMembers>,
   task: Task,
   faults: typeof FAULTS,
-  check: (world: World, result: Result) => string[] | Promise<string[]>,
+  check: (simulated: SimulatedMembers, result: Result) => string[] | Promise<string[]>,
 ) {
   const { calls } = await runCommand(await create(), task);
   expect(calls.length).toBeGreaterThan(5);
   const findings: string[] = [];
   for (const [what, { when, strike }] of Object.entries(faults)) {
     for (const [index, name] of calls.entries()) {
-      const world = await create();
-      const options: RunOptions = { [when]: (call: Call) => call.index === index && strike(world, call) };
-      const wrong = await check(world, await runCommand(world, task, options));
-      findings.push(...[...wrong, ...world.violations].map((text) => `call ${index} (${name}) ${what}: ${text}`));
+      const simulated = await create();
+      const options: RunOptions = { [when]: (call: Call) => call.index === index && strike(simulated, call) };
+      const wrong = await check(simulated, await runCommand(simulated, task, options));
+      findings.push(...[...wrong, ...simulated.violations].map((text) => `call ${index} (${name}) ${what}: ${text}`));
     }
   }
   return findings.slice(0, 3);
 }
 
 const unless = (isRight: boolean, text: string): string[] => (isRight ? [] : [text]);
-const isUnfinished = (world: World): boolean => parseRecord(world.annotations) !== null;
-const listOldWrites = (world: World) =>
-  [...world.acknowledged].filter(([, cluster]) => cluster === OLD.cluster).map(([write]) => write);
+const isUnfinished = (simulated: SimulatedMembers): boolean => parseRecord(simulated.annotations) !== null;
+const listOldWrites = (simulated: SimulatedMembers) =>
+  [...simulated.acknowledged].filter(([, cluster]) => cluster === OLD.cluster).map(([write]) => write);
 
 function holds(data: Data | null, writes: readonly number[]): boolean {
   const present = new Set(data?.writes);
@@ -82,62 +85,65 @@ function holds(data: Data | null, writes: readonly number[]): boolean {
 }
 
 /** Each member's old files exist, and a majority of them has all that the old cluster acknowledged. */
-function checkOriginals(world: World): string[] {
-  const originals = world.pods.map(({ name, disk }) =>
-    [...disk, ...world.files].filter(
+function checkOriginals(simulated: SimulatedMembers): string[] {
+  const originals = simulated.pods.map(({ name, disk }) =>
+    [...disk, ...simulated.files].filter(
       ([path, data]) => data?.cluster === OLD.cluster && new RegExp(`/snap$|${name}.*\\.tar`).test(path),
     ),
   );
-  const complete = originals.filter((copies) => copies.some(([, data]) => holds(data, listOldWrites(world))));
+  const complete = originals.filter((copies) => copies.some(([, data]) => holds(data, listOldWrites(simulated))));
   return unless(originals.every(({ length }) => length > 0) && complete.length >= 2, 'an original is lost');
 }
 
-function checkExitCode(world: World, { exitCode, said }: Result): string[] {
+function checkExitCode(simulated: SimulatedMembers, { exitCode, said }: Result): string[] {
   return [
-    ...unless(exitCode !== 1 || world.stops === 0, 'exit code 1, but members were stopped'),
+    ...unless(exitCode !== 1 || simulated.stops === 0, 'exit code 1, but members were stopped'),
     ...unless(
-      exitCode === null || (exitCode === 3) === isUnfinished(world),
+      exitCode === null || (exitCode === 3) === isUnfinished(simulated),
       `exit code ${exitCode} does not fit the record: ${said}`,
     ),
   ];
 }
 
-function checkRestored(world: World, task: Task): string[] {
-  const writes = task === FROM_MEMBER ? [...world.acknowledged.keys()] : LAST_NIGHT.writes;
+function checkRestored(simulated: SimulatedMembers, task: Task): string[] {
+  const writes = task === FROM_MEMBER ? [...simulated.acknowledged.keys()] : LAST_NIGHT.writes;
   const isRestored = (data: Data | null): boolean => data?.cluster !== OLD.cluster && holds(data, writes);
   return unless(
-    world.getQuorum().length === 3 && world.pods.every((pod) => isRestored(world.read(pod))),
+    simulated.getQuorum().length === 3 && simulated.pods.every((pod) => isRestored(simulated.read(pod))),
     'writes are lost',
   );
 }
 
-function checkUndone(world: World): string[] {
-  const isBack = world.pods.every((pod) => pod.image === IMAGE && world.read(pod)?.cluster === OLD.cluster);
-  return unless(isBack && world.pods.some((pod) => holds(world.read(pod), listOldWrites(world))), 'not undone');
+function checkUndone(simulated: SimulatedMembers): string[] {
+  const isBack = simulated.pods.every((pod) => pod.image === IMAGE && simulated.read(pod)?.cluster === OLD.cluster);
+  return unless(
+    isBack && simulated.pods.some((pod) => holds(simulated.read(pod), listOldWrites(simulated))),
+    'not undone',
+  );
 }
 
-async function finish(world: World, task: Task): Promise<string[]> {
-  const { exitCode, said } = await runCommand(world, task);
-  return unless(exitCode === 0 && Object.keys(world.annotations).length === 0, `the next run fails: ${said}`);
+async function finish(simulated: SimulatedMembers, task: Task): Promise<string[]> {
+  const { exitCode, said } = await runCommand(simulated, task);
+  return unless(exitCode === 0 && Object.keys(simulated.annotations).length === 0, `the next run fails: ${said}`);
 }
 
-async function createRestored(setting: Setting): Promise<World> {
-  const world = new World(setting);
-  await runCommand(world, FROM_MEMBER);
-  world.stops = 0;
-  return world;
+async function createRestored(setting: Setting): Promise<SimulatedMembers> {
+  const simulated = new SimulatedMembers(setting);
+  await runCommand(simulated, FROM_MEMBER);
+  simulated.stops = 0;
+  return simulated;
 }
 
 describe.each(Object.entries(SETTINGS))('with %s', (_, setting) => {
-  const create = () => new World(setting);
+  const create = () => new SimulatedMembers(setting);
 
   test.each<Task>([{ kind: 'list' }, { kind: 'save', pod: 'kv-0', file: 'saved.db' }])(
     '$kind harms nothing',
     async (task) => {
-      const findings = await sweep(create, task, FAILURES, (world, { said }) => [
+      const findings = await sweep(create, task, FAILURES, (simulated, { said }) => [
         ...unless(
-          world.stops + world.version === 0 &&
-            world.pods.every(({ disk, uid, name }) => disk.size === 2 && uid === name),
+          simulated.stops + simulated.version === 0 &&
+            simulated.pods.every(({ disk, uid, name }) => disk.size === 2 && uid === name),
           'it has changed something',
         ),
         ...unless(!/No volume has|no data|empty|can't be read/.test(said), `it blames the data: ${said}`),
@@ -151,19 +157,19 @@ describe.each(Object.entries(SETTINGS))('with %s', (_, setting) => {
     ['a file', FROM_FILE],
     ['an archive', FROM_ARCHIVE],
   ])('a restore from %s goes on after each fault', async (__, task) => {
-    const findings = await sweep(create, task, task === FROM_MEMBER ? FAULTS : FAILURES, async (world, result) => [
-      ...checkExitCode(world, result),
-      ...(result.exitCode === 0 ? [] : await finish(world, task)),
-      ...checkRestored(world, task),
-      ...checkOriginals(world),
+    const findings = await sweep(create, task, task === FROM_MEMBER ? FAULTS : FAILURES, async (simulated, result) => [
+      ...checkExitCode(simulated, result),
+      ...(result.exitCode === 0 ? [] : await finish(simulated, task)),
+      ...checkRestored(simulated, task),
+      ...checkOriginals(simulated),
     ]);
     expect(findings).toEqual([]);
   });
 
   test('a restore is undone after each fault', async () => {
-    const findings = await sweep(create, FROM_MEMBER, FAULTS, async (world) => [
-      ...(world.stops > 0 || isUnfinished(world) ? await finish(world, UNDO) : []),
-      ...checkUndone(world),
+    const findings = await sweep(create, FROM_MEMBER, FAULTS, async (simulated) => [
+      ...(simulated.stops > 0 || isUnfinished(simulated) ? await finish(simulated, UNDO) : []),
+      ...checkUndone(simulated),
     ]);
     expect(findings).toEqual([]);
   });
@@ -173,10 +179,10 @@ describe.each(Object.entries(SETTINGS))('with %s', (_, setting) => {
       () => createRestored(setting),
       UNDO,
       FAULTS,
-      async (world, result) => [
-        ...checkExitCode(world, result),
-        ...(world.stops === 0 || isUnfinished(world) ? await finish(world, UNDO) : []),
-        ...checkUndone(world),
+      async (simulated, result) => [
+        ...checkExitCode(simulated, result),
+        ...(simulated.stops === 0 || isUnfinished(simulated) ? await finish(simulated, UNDO) : []),
+        ...checkUndone(simulated),
       ],
     );
     expect(findings).toEqual([]);
@@ -187,13 +193,16 @@ test.each<Setting>([{}, { layout: 'mount point' }])(
   'an image that restores itself gets no original, and no "Restored": %j',
   async (setting) => {
     const findings = await sweep(
-      () => new World({ ...setting, restoresItself: true }),
+      () => new SimulatedMembers({ ...setting, restoresItself: true }),
       FROM_MEMBER,
       FAILURES,
-      async (world, first) => {
-        const second = await runCommand(world, FROM_MEMBER);
-        await runCommand(world, UNDO);
-        return [...unless(!/Restored/.test(first.said + second.said), 'it says Restored'), ...checkOriginals(world)];
+      async (simulated, first) => {
+        const second = await runCommand(simulated, FROM_MEMBER);
+        await runCommand(simulated, UNDO);
+        return [
+          ...unless(!/Restored/.test(first.said + second.said), 'it says Restored'),
+          ...checkOriginals(simulated),
+        ];
       },
     );
     expect(findings).toEqual([]);
@@ -202,22 +211,25 @@ test.each<Setting>([{}, { layout: 'mount point' }])(
 
 test('a restore goes on after a volume was replaced at any moment', async () => {
   const faults = {
-    'meets a new volume': { when: 'before', strike: (world: World) => world.replacePod('kv-2', 'replaced') },
+    'meets a new volume': {
+      when: 'before',
+      strike: (simulated: SimulatedMembers) => simulated.replacePod('kv-2', 'replaced'),
+    },
   } as const;
   const findings = await sweep(
-    () => new World(),
+    () => new SimulatedMembers(),
     FROM_MEMBER,
     faults,
-    async (world, { exitCode }) =>
-      exitCode === 0 ? [] : [...(await finish(world, FROM_MEMBER)), ...checkRestored(world, FROM_MEMBER)],
+    async (simulated, { exitCode }) =>
+      exitCode === 0 ? [] : [...(await finish(simulated, FROM_MEMBER)), ...checkRestored(simulated, FROM_MEMBER)],
   );
   expect(findings).toEqual([]);
 });
 
 test('a run that has slept through the expiry of its lock leaves the work of the next one alone', async () => {
-  const { calls } = await runCommand(new World(), FROM_MEMBER);
-  const world = new World();
-  const before = ({ index }: Call) => index === calls.indexOf('confirm') && finish(world, FROM_MEMBER);
-  expect((await runCommand(world, FROM_MEMBER, { before })).said).toContain('lost its lock');
-  expect([world.stops, world.annotations, checkRestored(world, FROM_MEMBER)]).toEqual([3, {}, []]);
+  const { calls } = await runCommand(new SimulatedMembers(), FROM_MEMBER);
+  const simulated = new SimulatedMembers();
+  const before = ({ index }: Call) => index === calls.indexOf('confirm') && finish(simulated, FROM_MEMBER);
+  expect((await runCommand(simulated, FROM_MEMBER, { before })).said).toContain('lost its lock');
+  expect([simulated.stops, simulated.annotations, checkRestored(simulated, FROM_MEMBER)]).toEqual([3, {}, []]);
 });

@@ -1,7 +1,7 @@
 // Counts how often the database crosses the user's connection. `npm run judge -- --measure` counts real bytes.
 import { expect, test } from 'vitest';
 import { FROM_FILE, runCommand } from './fake-ports.ts';
-import { OLD, World, type Setting } from './world.ts';
+import { OLD, SimulatedMembers, type Setting } from './simulated-members.ts';
 
 const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
 const crashing = ['kv-1', 'kv-2'];
@@ -14,28 +14,30 @@ test.each<[string, Setting, number, number]>([
   ['from a survivor that does not answer', { crashing, silent: ['kv-0'] }, 3, 3],
   ['when all members are down', { crashing: ['kv-0', ...crashing] }, 3, 3],
 ])('%s', async (_, setting, whileDown, all) => {
-  const world = new World(setting);
-  const { exitCode } = await runCommand(world, FROM_MEMBER);
-  expect([exitCode, world.transfers]).toEqual([0, { whileDown, all }]);
-  expect(world.read(world.getPod('kv-1'))?.writes).toEqual([...world.acknowledged.keys()]);
-  expect([...world.files.values()].at(-1)?.writes).toEqual(expect.arrayContaining([...OLD.writes]));
+  const simulated = new SimulatedMembers(setting);
+  const { exitCode } = await runCommand(simulated, FROM_MEMBER);
+  expect([exitCode, simulated.transfers]).toEqual([0, { whileDown, all }]);
+  expect(simulated.read(simulated.getPod('kv-1'))?.writes).toEqual([...simulated.acknowledged.keys()]);
+  expect([...simulated.files.values()].at(-1)?.writes).toEqual(expect.arrayContaining([...OLD.writes]));
 });
 
 test('the listing reads the files of crashed members where they are', async () => {
-  const world = new World({ crashing });
-  await runCommand(world, { kind: 'list' });
-  expect(world.transfers.all).toBe(0);
+  const simulated = new SimulatedMembers({ crashing });
+  await runCommand(simulated, { kind: 'list' });
+  expect(simulated.transfers.all).toBe(0);
 });
 
 test("while etcd serves, the listing leaves a crashed member's pod its memory", async () => {
-  const { calls } = await runCommand(new World({ crashing: ['kv-2'] }), { kind: 'list' });
+  const { calls } = await runCommand(new SimulatedMembers({ crashing: ['kv-2'] }), { kind: 'list' });
   expect(calls.filter((call) => call.startsWith('replay'))).toEqual(['replay']);
 });
 
 test.each(['no-room', 'no-memory'] as const)(
   'with %s in its own pod, a member is read in another',
   async (lacksInPod) => {
-    expect(await runCommand(new World({ crashing, lacksInPod }), FROM_MEMBER, { force: false })).toMatchObject({
+    expect(
+      await runCommand(new SimulatedMembers({ crashing, lacksInPod }), FROM_MEMBER, { force: false }),
+    ).toMatchObject({
       exitCode: 0,
     });
   },
@@ -45,24 +47,27 @@ test.each<[Setting, string]>([
   [{}, 'up to 300 MiB before the stop, and up to 300 MiB while'],
   [{ crashing }, 'up to 100 MiB before the stop, and up to 0 MiB while'],
 ])('with %j the amount is shown before the question', async (setting, amount) => {
-  const { said } = await runCommand(new World(setting), FROM_MEMBER, {
+  const { said } = await runCommand(new SimulatedMembers(setting), FROM_MEMBER, {
     before: ({ name, kill }) => name === 'confirm' && kill(),
   });
   expect(said).toContain(amount);
 });
 
 test('each file that is left on the machine is announced', async () => {
-  const world = new World();
+  const simulated = new SimulatedMembers();
   const after = ({ name }: { name: string }) => {
     // The source is then the member with the latest writes.
-    if (name === 'awaitStop kv-2') world.write(world.getPod('kv-0'), world.read(world.getPod('kv-2')) ?? OLD);
+    if (name === 'awaitStop kv-2')
+      simulated.write(simulated.getPod('kv-0'), simulated.read(simulated.getPod('kv-2')) ?? OLD);
   };
-  const { said } = await runCommand(world, FROM_MEMBER, { after });
-  expect([...world.files.keys()].map((path) => said.includes(path))).toEqual([true, true]);
+  const { said } = await runCommand(simulated, FROM_MEMBER, { after });
+  expect([...simulated.files.keys()].map((path) => said.includes(path))).toEqual([true, true]);
 });
 
 test('an unfinished restore names its file by its path', async () => {
-  const world = new World();
-  await runCommand(world, FROM_FILE, { before: ({ name, kill }) => name === 'move kv-1' && world.stops > 0 && kill() });
-  expect((await runCommand(world, FROM_MEMBER)).said).toContain('the restore from last-night.db again');
+  const simulated = new SimulatedMembers();
+  await runCommand(simulated, FROM_FILE, {
+    before: ({ name, kill }) => name === 'move kv-1' && simulated.stops > 0 && kill(),
+  });
+  expect((await runCommand(simulated, FROM_MEMBER)).said).toContain('the restore from last-night.db again');
 });

@@ -5,7 +5,7 @@ import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { claimingSpec, claimObject, guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
-import { CONTEXT, review } from '../../faults/world.ts';
+import { CONTEXT, review } from '../../faults/guarded-stateful-set.ts';
 
 test('the first break-glass on a PVC increases a series that already exists, and not the counter for pods', async () => {
   const claim = claimObject('data-etcd-0');

@@ -2,7 +2,7 @@ import { metricDescriptions } from '../../../src/addons/claims/metrics.ts';
 import { serveKubernetes } from '../../../src/addons/claims/webhook.ts';
 import type { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import type { Json } from '../../../src/text/json.ts';
-import { CONTEXT, review, shareMetrics } from '../../faults/world.ts';
+import { CONTEXT, review, shareMetrics } from '../../faults/guarded-stateful-set.ts';
 
 const metrics = shareMetrics(metricDescriptions);
 

@@ -45,7 +45,7 @@ const election: fc.Arbitrary<Action> = fc.record({ kind: fc.constant('elect'), m
  * A cluster, its guard, and the API server behind it: what was let go is deleted at some later
  * moment, and comes back at a still later one.
  */
-class World {
+class SimulatedCluster {
   readonly etcd: FakeEtcd;
   readonly source: FileSource;
   readonly #steps: Interleaving;
@@ -163,7 +163,7 @@ describe('concurrent reviews, in any order of their steps', { timeout: 60_000 },
     const actions = script(disturbances);
     await fc.assert(
       fc.asyncProperty(fc.scheduler(), sizes, actions, async (scheduler, size, given) => {
-        expect(await new World(size, scheduler, false).run(given)).toEqual([]);
+        expect(await new SimulatedCluster(size, scheduler, false).run(given)).toEqual([]);
       }),
       { numRuns: RUNS },
     );
@@ -173,7 +173,7 @@ describe('concurrent reviews, in any order of their steps', { timeout: 60_000 },
     const actions = script([...disturbances, election]);
     await fc.assert(
       fc.asyncProperty(fc.scheduler(), sizes, actions, async (scheduler, size, given) => {
-        expect(await new World(size, scheduler, true).run(given)).toEqual([]);
+        expect(await new SimulatedCluster(size, scheduler, true).run(given)).toEqual([]);
       }),
       { numRuns: RUNS },
     );

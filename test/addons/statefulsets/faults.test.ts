@@ -19,7 +19,7 @@ import {
   warn,
 } from '../../faults/steps.ts';
 import { sweepReview, type Request, type ReviewScene } from '../../faults/sweep.ts';
-import { CONTEXT, review, shareMetrics } from '../../faults/world.ts';
+import { CONTEXT, review, shareMetrics } from '../../faults/guarded-stateful-set.ts';
 
 const metrics = shareMetrics(metricDescriptions);
 

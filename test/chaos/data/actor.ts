@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getClaimName } from '../../harness/kubernetes/claims.ts';
 import type { KubeClient } from '../../harness/kubernetes/kube-client.ts';
-import type { Dice } from '../dice.ts';
+import type { SeededRandom } from '../seeded-random.ts';
 import { PODS } from './pod-names.ts';
 import { CLAIMS_PATH, POD_PATH, STATEFULSET_PATH } from './objects.ts';
 
@@ -49,23 +49,23 @@ export function isFulfilled(promise: Promise<unknown>): Promise<boolean> {
 }
 
 /** Deletes claims and pods and scales for some seconds, like a careless user. It begins and ends with all claims. */
-export async function act(client: KubeClient, parent: Dice, durationMs = 5_000): Promise<void> {
-  const dice = parent.fork();
+export async function act(client: KubeClient, parent: SeededRandom, durationMs = 5_000): Promise<void> {
+  const random = parent.fork();
   const requests = new Requests(client);
   const deadline = Date.now() + durationMs;
-  await perform('allClaims', requests, dice);
+  await perform('allClaims', requests, random);
   while (Date.now() < deadline) {
-    await perform(dice.pickWeighted(ACTIONS), requests, dice);
-    await sleep(dice.pickBetween(100, 900));
+    await perform(random.pickWeighted(ACTIONS), requests, random);
+    await sleep(random.pickBetween(100, 900));
   }
-  await perform('allClaims', requests, dice);
+  await perform('allClaims', requests, random);
 }
 
-async function perform(action: keyof typeof ACTIONS, requests: Requests, dice: Dice): Promise<unknown> {
-  const pod = dice.pick(PODS);
+async function perform(action: keyof typeof ACTIONS, requests: Requests, random: SeededRandom): Promise<unknown> {
+  const pod = random.pick(PODS);
   switch (action) {
     case 'allClaims':
-      for (const name of dice.shuffle(PODS)) await requests.deleteClaim(name);
+      for (const name of random.shuffle(PODS)) await requests.deleteClaim(name);
       return undefined;
     case 'allClaimsAtOnce':
       return Promise.all(PODS.map((name) => requests.deleteClaim(name)));
@@ -80,6 +80,6 @@ async function perform(action: keyof typeof ACTIONS, requests: Requests, dice: D
       return requests.evict(pod);
     case 'scale':
       // Never scale to 0: without deletion protection, etcd-guard then allows the data to be deleted.
-      return requests.scale(dice.pickBetween(1, PODS.length));
+      return requests.scale(random.pickBetween(1, PODS.length));
   }
 }

@@ -4,7 +4,7 @@ import { Requests, isFulfilled } from './actor.ts';
 import type { ListedMember } from './etcd-client.ts';
 import { PODS } from './pod-names.ts';
 import { STATEFULSET_PATH } from './objects.ts';
-import type { World } from './world.ts';
+import type { DataChaosCluster } from './data-chaos-cluster.ts';
 
 /** Longer than the two minutes for which an unused reservation may block other members. */
 export const REPAIR_MS = 180_000;
@@ -15,19 +15,19 @@ const STEP_MS = 700;
  * Brings etcd back to three members as an administrator would, through the guard. Returns null once the
  * deletion of some pod would be allowed again, or else what still stood in the way when time ran out.
  */
-export async function repair(world: World, { mayRestore = true } = {}): Promise<string | null> {
+export async function repair(chaosCluster: DataChaosCluster, { mayRestore = true } = {}): Promise<string | null> {
   const deadline = Date.now() + REPAIR_MS;
   let quorumSeenAt = Date.now();
   let problem: string | null = null;
   do {
-    await ensurePods(world);
-    const cluster = await readCluster(world);
+    await ensurePods(chaosCluster);
+    const cluster = await readCluster(chaosCluster);
     if (cluster !== null) {
       quorumSeenAt = Date.now();
-      problem = await takeStep(world, cluster);
+      problem = await takeStep(chaosCluster, cluster);
       if (problem === null) return null;
     } else if (mayRestore && Date.now() > quorumSeenAt + NO_QUORUM_MS) {
-      await restore(world);
+      await restore(chaosCluster);
       quorumSeenAt = Date.now();
     }
     await sleep(STEP_MS);
@@ -36,16 +36,16 @@ export async function repair(world: World, { mayRestore = true } = {}): Promise<
 }
 
 /** Kills all members and keeps them down. */
-export async function stopMembers({ members, writer }: World): Promise<void> {
+export async function stopMembers({ members, writer }: DataChaosCluster): Promise<void> {
   await writer.stop();
   for (const member of members) member.hold = 'crash';
   await Promise.all(members.map((member) => member.stop(0)));
 }
 
 /** Makes a new cluster of the volume with the most writes, by `--force-new-cluster`. The others join it empty. */
-export async function restore(world: World): Promise<void> {
-  const { members, volumes, writer, etcd, history } = world;
-  await stopMembers(world);
+export async function restore(chaosCluster: DataChaosCluster): Promise<void> {
+  const { members, volumes, writer, etcd, history } = chaosCluster;
+  await stopMembers(chaosCluster);
   volumes.takeCensus();
   const isTerminating = (pod: string): number => Number(volumes.find(pod)?.state !== 'bound');
   const [source = ''] = PODS.toSorted(
@@ -63,9 +63,9 @@ export async function restore(world: World): Promise<void> {
   }
   volumes.takeCensus();
   const refill = async (): Promise<boolean> => {
-    await ensurePods(world);
+    await ensurePods(chaosCluster);
     await etcd.enableAuth(source);
-    await disarm(world, source);
+    await disarm(chaosCluster, source);
     // --force-new-cluster drops the entries that this member did not yet know to be committed.
     history.addNote(`${await writer.replay(source)} writes replayed`);
     return true;
@@ -80,13 +80,13 @@ interface Cluster {
   readonly listed: readonly ListedMember[];
 }
 
-function readCluster({ etcd }: World): Promise<Cluster | null> {
+function readCluster({ etcd }: DataChaosCluster): Promise<Cluster | null> {
   const answers = PODS.map(async (peer) => ({ peer, listed: await etcd.listMembers(peer) }));
   return Promise.any(answers).catch(() => null);
 }
 
 /** Makes sure that each member has a pod and a PVC. */
-async function ensurePods({ admin, findPod, volumes }: World): Promise<void> {
+async function ensurePods({ admin, findPod, volumes }: DataChaosCluster): Promise<void> {
   const requests = new Requests(admin);
   for (const pod of PODS) {
     if (findPod(pod) !== undefined && volumes.find(pod) === undefined) await requests.deletePod(pod);
@@ -99,10 +99,10 @@ async function ensurePods({ admin, findPod, volumes }: World): Promise<void> {
 }
 
 /** Does the next thing that the cluster needs and says what it was. Returns null if nothing is left to do. */
-async function takeStep(world: World, { peer, listed }: Cluster): Promise<string | null> {
-  const { admin, etcd, volumes, members } = world;
+async function takeStep(chaosCluster: DataChaosCluster, { peer, listed }: Cluster): Promise<string | null> {
+  const { admin, etcd, volumes, members } = chaosCluster;
   const requests = new Requests(admin);
-  await isFulfilled(disarm(world, peer));
+  await isFulfilled(disarm(chaosCluster, peer));
   const unlisted = PODS.filter((pod) => !listed.some((member) => member.pod === pod));
   const stale = unlisted.find((pod) => volumes.hasData(pod) || volumes.find(pod)?.state === 'terminating');
   if (stale !== undefined) {
@@ -119,10 +119,10 @@ async function takeStep(world: World, { peer, listed }: Cluster): Promise<string
     return `${leaving.pod} is not removed from the member list`;
   }
   if (notReady.length > 0) return `not ready: ${notReady.join(', ')}`;
-  return checkWhole(world, peer);
+  return checkWhole(chaosCluster, peer);
 }
 
-async function checkWhole({ admin, writer, findPod }: World, peer: string): Promise<string | null> {
+async function checkWhole({ admin, writer, findPod }: DataChaosCluster, peer: string): Promise<string | null> {
   const isSettled = PODS.every((name) => {
     const pod = findPod(name);
     return pod !== undefined && pod.metadata.deletionTimestamp === undefined;
@@ -134,7 +134,7 @@ async function checkWhole({ admin, writer, findPod }: World, peer: string): Prom
   return 'etcd is whole, and the deletion of each pod is denied';
 }
 
-async function disarm({ etcd }: World, pod: string): Promise<void> {
+async function disarm({ etcd }: DataChaosCluster, pod: string): Promise<void> {
   for (const alarm of await etcd.listAlarms(pod)) {
     await etcd.call(pod, 'maintenance/alarm', { ...alarm, action: 'DEACTIVATE' });
   }

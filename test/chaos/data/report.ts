@@ -16,7 +16,7 @@ function formatFigures(events: readonly Event[]): string[] {
   const censuses = filterEvents(events, 'census');
   const writes = new Set(censuses.flatMap(({ acknowledged }) => fromRanges(acknowledged))).size;
   const requests = Map.groupBy(filterEvents(events, 'request'), ({ resource }) => resource);
-  const slips = Map.groupBy(filterEvents(events, 'slip'), ({ outcome }) => outcome);
+  const mistakes = Map.groupBy(filterEvents(events, 'slip'), ({ outcome }) => outcome);
   const repairs = filterEvents(events, 'repair').map(({ tookMs }) => tookMs);
   return [
     ...filterEvents(events, 'begin').map(({ seed, tokens }) => `seed ${seed}, ${tokens} tokens`),
@@ -25,7 +25,7 @@ function formatFigures(events: readonly Event[]): string[] {
       ([resource, list]) => `${resource} requests: ${formatCounts(list.map(({ outcome }) => outcome))}`,
     ),
     `faults met: ${formatCounts(filterEvents(events, 'fault').map(({ fault }) => fault))}`,
-    ...[...slips].map(([outcome, list]) => `slips ${outcome}: ${formatCounts(list.map(({ name }) => name))}`),
+    ...[...mistakes].map(([outcome, list]) => `mistakes ${outcome}: ${formatCounts(list.map(({ name }) => name))}`),
     `repairs: ${repairs.length}, the longest in ${Math.round(Math.max(0, ...repairs) / 1_000)} s`,
   ];
 }

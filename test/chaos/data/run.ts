@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Dice } from '../dice.ts';
+import type { SeededRandom } from '../seeded-random.ts';
 import { EPISODES, type Outcome } from './episodes.ts';
 import { DATA_FAULTS, type DataFault } from './history.ts';
 import { breaksRun, findLosses } from './judge.ts';
 import { repair, restore } from './repair.ts';
 import type { Setting } from './setting.ts';
-import type { World } from './world.ts';
+import type { DataChaosCluster } from './data-chaos-cluster.ts';
 
 /** How long to write before each fault, so that some writes are newer than anything etcd-guard has seen. */
 const WRITING_MS = 2_000;
@@ -22,31 +22,31 @@ export const DATA_SETTING: Setting<DataFault> = {
 };
 
 /** Returns false if the run can't go on: data is lost, or etcd was not repaired. */
-async function runEpisode(world: World, fault: DataFault, dice: Dice): Promise<boolean> {
-  const { history, writer, volumes, proxy, members } = world;
+async function runEpisode(chaosCluster: DataChaosCluster, fault: DataFault, random: SeededRandom): Promise<boolean> {
+  const { history, writer, volumes, proxy, members } = chaosCluster;
   writer.start();
   await sleep(WRITING_MS);
   let outcome: Outcome | undefined;
   try {
-    outcome = await EPISODES[fault](world, dice);
+    outcome = await EPISODES[fault](chaosCluster, random);
     history.add({ kind: 'fault', fault, detail: outcome.detail });
   } catch (error) {
     history.addNote(`${fault} did not take effect: ${String(error)}`);
   }
   proxy.heal();
-  if (await hasLostData(world)) return false;
+  if (await hasLostData(chaosCluster)) return false;
 
   const startedAt = Date.now();
-  if (outcome?.needsRestore === true) await restore(world);
+  if (outcome?.needsRestore === true) await restore(chaosCluster);
   for (const member of members) member.hold = null;
-  const problem = await (outcome?.repair ?? repair)(world);
+  const problem = await (outcome?.repair ?? repair)(chaosCluster);
   history.add({ kind: 'repair', tookMs: Date.now() - startedAt, problem });
-  if (await hasLostData(world)) return false;
+  if (await hasLostData(chaosCluster)) return false;
   volumes.prune();
   return problem === null;
 }
 
-async function hasLostData({ volumes, audit, history }: World): Promise<boolean> {
+async function hasLostData({ volumes, audit, history }: DataChaosCluster): Promise<boolean> {
   volumes.takeCensus();
   await audit.copyTo(history);
   if (!findLosses(history.events).some(breaksRun)) return false;

@@ -1,21 +1,21 @@
-import { Dice } from '../dice.ts';
+import { SeededRandom } from '../seeded-random.ts';
 import { filterEvents, History, type Fault } from './history.ts';
 import type { TokenKind } from './layout.ts';
-import { startWorld, type World, type WorldOptions } from './world.ts';
+import { startDataChaosCluster, type DataChaosCluster, type DataChaosOptions } from './data-chaos-cluster.ts';
 
 /** A run of at least this length continues until each fault has occurred, for up to twice its duration. */
 const FULL_RUN_SECONDS = 300;
 
 /** A setting that is made of episodes. */
-export interface Setting<F extends Fault> extends Pick<WorldOptions, 'fsync' | 'losesNodes' | 'firstWrites'> {
+export interface Setting<F extends Fault> extends Pick<DataChaosOptions, 'fsync' | 'losesNodes' | 'firstWrites'> {
   readonly faults: readonly F[];
   /** The seed picks one. */
   readonly tokens: readonly TokenKind[];
   /** Resolves to false if the run can't go on. */
-  readonly runEpisode: (world: World, fault: F, dice: Dice) => Promise<boolean>;
+  readonly runEpisode: (chaosCluster: DataChaosCluster, fault: F, random: SeededRandom) => Promise<boolean>;
 }
 
-export interface SettingOptions extends Omit<WorldOptions, 'tokens' | 'fsync' | 'losesNodes' | 'firstWrites'> {
+export interface SettingOptions extends Omit<DataChaosOptions, 'tokens' | 'fsync' | 'losesNodes' | 'firstWrites'> {
   readonly seed: number;
   readonly seconds: number;
   /** The path of the history file. */
@@ -32,23 +32,23 @@ export async function runSetting<F extends Fault>(
 ): Promise<void> {
   const { seed, seconds } = options;
   const history = new History(options.history);
-  const dice = Dice.for(seed, 'episodes');
-  const tokens = dice.pick(setting.tokens);
+  const random = SeededRandom.for(seed, 'episodes');
+  const tokens = random.pick(setting.tokens);
   const faults = setting.faults.filter((fault) => options.faults?.includes(fault) ?? true);
   const required = seconds >= FULL_RUN_SECONDS || options.faults !== null ? faults : [];
   history.add({ kind: 'begin', seed, tokens, required });
-  let world: World | undefined;
+  let chaosCluster: DataChaosCluster | undefined;
   try {
     const { fsync, losesNodes, firstWrites } = setting;
-    world = await startWorld(history, { ...options, tokens, fsync, losesNodes, firstWrites });
+    chaosCluster = await startDataChaosCluster(history, { ...options, tokens, fsync, losesNodes, firstWrites });
     const startedAt = Date.now();
-    for (const fault of dealFaults(history, dice, { faults, required }, seconds * 1_000)) {
+    for (const fault of dealFaults(history, random, { faults, required }, seconds * 1_000)) {
       print(`${Math.round((Date.now() - startedAt) / 1_000)} s: ${fault}`);
       history.add({ kind: 'episode', fault });
-      if (!(await setting.runEpisode(world, fault, dice.fork()))) break;
+      if (!(await setting.runEpisode(chaosCluster, fault, random.fork()))) break;
     }
   } finally {
-    await world?.stop();
+    await chaosCluster?.stop();
     await history.close();
   }
 }
@@ -56,7 +56,7 @@ export async function runSetting<F extends Fault>(
 /** Yields the faults in random order until the deadline. After it, yields only required faults that are missing. */
 function* dealFaults<F extends Fault>(
   history: History,
-  dice: Dice,
+  random: SeededRandom,
   { faults, required }: { readonly faults: readonly F[]; readonly required: readonly F[] },
   durationMs: number,
 ): Generator<F> {
@@ -67,6 +67,6 @@ function* dealFaults<F extends Fault>(
   const isOwed = (fault: F): boolean =>
     required.includes(fault) && !has(Date.now() < deadline + durationMs ? 'fault' : 'episode', fault);
   while (Date.now() < deadline || required.some(isOwed)) {
-    for (const fault of dice.shuffle(faults)) if (Date.now() < deadline || isOwed(fault)) yield fault;
+    for (const fault of random.shuffle(faults)) if (Date.now() < deadline || isOwed(fault)) yield fault;
   }
 }

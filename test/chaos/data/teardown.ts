@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KubeClient } from '../../harness/kubernetes/kube-client.ts';
 import { until } from '../../harness/processes/until.ts';
-import type { Dice } from '../dice.ts';
+import type { SeededRandom } from '../seeded-random.ts';
 import { isFulfilled } from './actor.ts';
 import type { Outcome } from './episodes.ts';
 import {
@@ -14,9 +14,9 @@ import {
   PROTECT_LABEL,
   STATEFULSETS_PATH,
 } from './objects.ts';
-import { pickRetention, Slips, type Slip } from './slips.ts';
+import { pickRetention, Mistakes, type Mistake } from './mistakes.ts';
 import { describeTimeout, WAIT, waitForProtection } from './undo.ts';
-import type { World } from './world.ts';
+import type { DataChaosCluster } from './data-chaos-cluster.ts';
 
 /** How long the removal is retried before the user consents to it. */
 const REFUSED_MS = 2_000;
@@ -36,13 +36,17 @@ const CONSENTS = {
 type Consent = keyof typeof CONSENTS;
 
 /** Starts to remove etcd, and only then gives consent. Checks that nothing is left, and installs a new etcd. */
-export async function tearDown(world: World, dice: Dice, consent: Consent): Promise<Outcome> {
-  const { admin, writer, volumes, history } = world;
-  await waitForProtection(world);
-  const retention = await pickRetention(world, dice);
-  const names = pickRemoval(dice, consent);
-  const slips = new Slips(world, dice);
-  for (const name of names) await slips.begin(name);
+export async function tearDown(
+  chaosCluster: DataChaosCluster,
+  random: SeededRandom,
+  consent: Consent,
+): Promise<Outcome> {
+  const { admin, writer, volumes, history } = chaosCluster;
+  await waitForProtection(chaosCluster);
+  const retention = await pickRetention(chaosCluster, random);
+  const names = pickRemoval(random, consent);
+  const mistakes = new Mistakes(chaosCluster, random);
+  for (const name of names) await mistakes.begin(name);
   await sleep(REFUSED_MS);
   await writer.stop();
   volumes.takeCensus();
@@ -54,24 +58,24 @@ export async function tearDown(world: World, dice: Dice, consent: Consent): Prom
     try {
       await CONSENTS[consent](admin);
       await until('all is gone', () => checkGone(admin, names.includes('namespace')), WAIT);
-      await slips.end();
+      await mistakes.end();
       await isFulfilled(admin.patch(NAMESPACE_PATH, { metadata: { labels: { [PROTECT_LABEL]: null } } }));
-      await world.deployEtcd();
-      await waitForProtection(world);
+      await chaosCluster.deployEtcd();
+      await waitForProtection(chaosCluster);
       return null;
     } catch (error) {
-      await slips.end();
+      await mistakes.end();
       return describeTimeout(error);
     }
   };
   return { detail: `${retention}; ${names.join(', ')}`, repair: finish };
 }
 
-function pickRemoval(dice: Dice, consent: Consent): Slip[] {
+function pickRemoval(random: SeededRandom, consent: Consent): Mistake[] {
   // The other two kinds of consent apply only to PVCs, so these must be deleted before their namespace.
-  if ((consent === 'optOut' || consent === 'unprotect') && dice.chance(0.4)) return ['namespace'];
-  const uninstall = dice.pick<Slip>(['setBackground', 'setForeground', 'operatorObject']);
-  return dice.shuffle<Slip>([uninstall, 'allClaims', ...(dice.chance(0.3) ? ['namespace' as const] : [])]);
+  if ((consent === 'optOut' || consent === 'unprotect') && random.chance(0.4)) return ['namespace'];
+  const uninstall = random.pick<Mistake>(['setBackground', 'setForeground', 'operatorObject']);
+  return random.shuffle<Mistake>([uninstall, 'allClaims', ...(random.chance(0.3) ? ['namespace' as const] : [])]);
 }
 
 /** Throws as long as something is left. */

@@ -15,8 +15,8 @@ import {
 } from './objects.ts';
 import { PODS } from './pod-names.ts';
 import { repair, REPAIR_MS } from './repair.ts';
-import { hasLabel, NEW_NAME } from './slips.ts';
-import type { World } from './world.ts';
+import { hasLabel, NEW_NAME } from './mistakes.ts';
+import type { DataChaosCluster } from './data-chaos-cluster.ts';
 
 export const WAIT = { timeoutMs: REPAIR_MS, intervalMs: 700 };
 
@@ -29,16 +29,16 @@ const conditionsSchema = z.array(z.object({ message: z.string() })).default([]);
  * Reverts the commit, runs the commands that the EtcdGuard prints, and reads all writes back. Nothing is restored or
  * written again. Returns null if etcd is whole and protected as before, or else what is wrong.
  */
-export async function undoSlips(world: World): Promise<string | null> {
-  const { writer, history } = world;
+export async function undoMistakes(chaosCluster: DataChaosCluster): Promise<string | null> {
+  const { writer, history } = chaosCluster;
   try {
-    await until('the slips are undone', () => revert(world), WAIT);
-    const problem = await repair(world, { mayRestore: false });
+    await until('the mistakes are undone', () => revert(chaosCluster), WAIT);
+    const problem = await repair(chaosCluster, { mayRestore: false });
     if (problem !== null) return problem;
     const missing = await until('the writes are read', () => writer.listMissing('etcd-0'), WAIT);
     history.addNote(`${writer.acknowledged.size - missing.length} writes read back`);
     if (missing.length > 0) return `${missing.length} acknowledged writes were not read back`;
-    await waitForProtection(world);
+    await waitForProtection(chaosCluster);
     return null;
   } catch (error) {
     return describeTimeout(error);
@@ -49,7 +49,7 @@ export async function undoSlips(world: World): Promise<string | null> {
  * Waits until the EtcdGuard sees a leader, and the namespace has its label and, with deletion protection, can't be
  * deleted.
  */
-export async function waitForProtection({ admin, installation }: World): Promise<void> {
+export async function waitForProtection({ admin, installation }: DataChaosCluster): Promise<void> {
   const seesLeader = async (): Promise<boolean> => (await admin.get(GUARD_PATH)).status?.['leader'] !== undefined;
   await until('the EtcdGuard sees a leader', seesLeader, WAIT);
   await until('the namespace has its label', () => hasLabel(admin), WAIT);
@@ -63,10 +63,10 @@ export async function waitForProtection({ admin, installation }: World): Promise
 }
 
 /** Runs the commands that the EtcdGuard prints until no PVC has an owner. */
-export async function releaseClaimsAsPrinted(world: World): Promise<void> {
+export async function releaseClaimsAsPrinted(chaosCluster: DataChaosCluster): Promise<void> {
   const areReleased = async (): Promise<boolean> => {
-    await runPrintedCommands(world, await world.admin.get(GUARD_PATH));
-    return (await world.admin.list(CLAIMS_PATH)).every(({ metadata }) => listOwners(metadata).length === 0);
+    await runPrintedCommands(chaosCluster, await chaosCluster.admin.get(GUARD_PATH));
+    return (await chaosCluster.admin.list(CLAIMS_PATH)).every(({ metadata }) => listOwners(metadata).length === 0);
   };
   await until('the EtcdGuard names each claim whose owner is deleted', areReleased, WAIT);
 }
@@ -79,11 +79,11 @@ export function describeTimeout(error: unknown): string {
 }
 
 /** Takes the steps that are possible now. Throws as long as something is left. */
-async function revert(world: World): Promise<true> {
-  const { admin, layout } = world;
+async function revert(chaosCluster: DataChaosCluster): Promise<true> {
+  const { admin, layout } = chaosCluster;
   for (const guard of await admin.list(GUARDS_PATH)) {
     if (guard.spec?.['suspend'] === true) await admin.patch(GUARD_PATH, { spec: { suspend: null } });
-    await runPrintedCommands(world, guard);
+    await runPrintedCommands(chaosCluster, guard);
   }
   await isFulfilled(admin.delete(`${STATEFULSETS_PATH}/${NEW_NAME}`));
   for (const { metadata } of await admin.list(CLAIMS_PATH)) {
@@ -115,7 +115,7 @@ function listOwners(metadata: KubeObject['metadata']): readonly { kind: string; 
 }
 
 /** Runs what the EtcdGuard's conditions say about keeping claims whose owner is deleted. */
-async function runPrintedCommands({ api, history }: World, guard: KubeObject): Promise<void> {
+async function runPrintedCommands({ api, history }: DataChaosCluster, guard: KubeObject): Promise<void> {
   for (const { message } of conditionsSchema.parse(guard.status?.['conditions'])) {
     const [command, args = '', patch = ''] = /kubectl (patch pvc [^']+) '([^']+)'/.exec(message) ?? [];
     if (command === undefined) continue;

@@ -4,8 +4,8 @@ import { isFulfilled } from '../data/actor.ts';
 import { OUTAGE_FAULTS, toRanges, type OutageFault } from '../data/history.ts';
 import { PODS } from '../data/pod-names.ts';
 import type { Setting } from '../data/setting.ts';
-import type { World } from '../data/world.ts';
-import type { Dice } from '../dice.ts';
+import type { DataChaosCluster } from '../data/data-chaos-cluster.ts';
+import type { SeededRandom } from '../seeded-random.ts';
 import { isReady, WAIT } from './cluster.ts';
 import { EPISODES } from './episodes.ts';
 import { Scene } from './scene.ts';
@@ -24,12 +24,12 @@ export const OUTAGE_SETTING: Setting<OutageFault> = {
 };
 
 /** Returns false if etcd has not healed. */
-async function runEpisode(world: World, fault: OutageFault, dice: Dice): Promise<boolean> {
-  const { history, writer, audit } = world;
-  const scene = new Scene(world);
+async function runEpisode(chaosCluster: DataChaosCluster, fault: OutageFault, random: SeededRandom): Promise<boolean> {
+  const { history, writer, audit } = chaosCluster;
+  const scene = new Scene(chaosCluster);
   writer.start();
   try {
-    await EPISODES[fault](scene, dice);
+    await EPISODES[fault](scene, random);
     history.add({ kind: 'fault', fault, detail: scene.details.join('; ') });
   } catch (error) {
     history.addNote(`${fault} did not take effect: ${String(error)}`);
@@ -58,10 +58,10 @@ async function waitForHealing(scene: Scene): Promise<string | null> {
   }
 }
 
-async function findProblem({ world, drains }: Scene): Promise<string | null> {
+async function findProblem({ chaosCluster, drains }: Scene): Promise<string | null> {
   for (const [node, told] of drains) return `the drain of ${node} has not ended: ${told}`;
-  const notReady = PODS.filter((pod) => !isReady(world, pod));
+  const notReady = PODS.filter((pod) => !isReady(chaosCluster, pod));
   if (notReady.length > 0) return `not Ready: ${notReady.join(', ')}`;
-  const writes = Promise.all(PODS.map((pod) => world.writer.write(pod)));
+  const writes = Promise.all(PODS.map((pod) => chaosCluster.writer.write(pod)));
   return (await isFulfilled(writes)) ? null : 'a member takes no writes';
 }

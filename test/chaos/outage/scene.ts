@@ -5,7 +5,7 @@ import { starveProcess } from '../../harness/processes/starved-process.ts';
 import { until } from '../../harness/processes/until.ts';
 import type { Member } from '../data/member.ts';
 import { POD_PATH } from '../data/objects.ts';
-import type { World } from '../data/world.ts';
+import type { DataChaosCluster } from '../data/data-chaos-cluster.ts';
 import { getNode, isReady, WAIT } from './cluster.ts';
 
 const DEPLOYMENT = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard';
@@ -25,29 +25,29 @@ export type End = () => Promise<void>;
  * Causes the faults of one episode, and remembers how to end them. Faults of etcd-guard do nothing in runs without it.
  */
 export class Scene {
-  readonly world: World;
+  readonly chaosCluster: DataChaosCluster;
   /** What was done, for the history. */
   readonly details: string[] = [];
   /** The last message of each unfinished drain, by node. */
   readonly drains = new Map<string, string>();
   readonly #ends: End[] = [];
 
-  constructor(world: World) {
-    this.world = world;
+  constructor(chaosCluster: DataChaosCluster) {
+    this.chaosCluster = chaosCluster;
   }
 
   /** Ends all faults that still last. */
   async end(): Promise<void> {
-    this.world.nodes.wishes.clear();
+    this.chaosCluster.nodes.wishes.clear();
     for (const end of this.#ends.toReversed()) await end();
   }
 
   /** The node of this member goes dark: it resets connections, or with `isSilent` drops packets. */
   async loseNode({ name }: Member, isSilent: boolean, loss: NodeLoss): Promise<End> {
-    const { heartbeats, nodes, members, history } = this.world;
+    const { heartbeats, nodes, members, history } = this.chaosCluster;
     if (heartbeats === null) throw new Error('no controller watches the nodes');
-    const node = getNode(this.world, name);
-    const lost = members.filter((member) => getNode(this.world, member.name) === node);
+    const node = getNode(this.chaosCluster, name);
+    const lost = members.filter((member) => getNode(this.chaosCluster, member.name) === node);
     nodes.lost.add(node);
     for (const member of lost) {
       if (isSilent) member.freeze();
@@ -74,7 +74,7 @@ export class Scene {
     member.hasProbe = false;
     const end = this.#begin(`${member.name} restarts without a probe`, async () => void (member.hasProbe = true));
     await member.stop(0);
-    await until(`${member.name} is Ready`, () => member.running && isReady(this.world, member.name), WAIT);
+    await until(`${member.name} is Ready`, () => member.running && isReady(this.chaosCluster, member.name), WAIT);
     return end;
   }
 
@@ -84,13 +84,13 @@ export class Scene {
   }
 
   async killReplicas(count: number): Promise<End> {
-    const startSuccessors = await this.world.installation.kill(count);
+    const startSuccessors = await this.chaosCluster.installation.kill(count);
     return this.#begin(`${count} of the guard's replicas die`, startSuccessors);
   }
 
   /** Limits each replica to the chart's CPU request. */
   async starveGuard(): Promise<End> {
-    const { admin, installation } = this.world;
+    const { admin, installation } = this.chaosCluster;
     const starvations = await Promise.all(
       installation.processes.map(async ({ pid }) => {
         const { template } = deploymentSchema.parse((await admin.get(DEPLOYMENT)).spec);
@@ -104,7 +104,7 @@ export class Scene {
   }
 
   async hangGuard(): Promise<End> {
-    const { processes } = this.world.installation;
+    const { processes } = this.chaosCluster.installation;
     for (const process of processes) process.pause();
     return this.#begin('the guard hangs', async () => {
       for (const process of processes) process.resume();
@@ -112,7 +112,7 @@ export class Scene {
   }
 
   async slowDownApi(delayMs: number): Promise<End> {
-    const { proxy } = this.world;
+    const { proxy } = this.chaosCluster;
     proxy.slowDown(delayMs);
     return this.#begin(`the guard's API calls take ${delayMs} ms`, async () => proxy.heal());
   }
@@ -120,19 +120,19 @@ export class Scene {
   /** Puts non-etcd pods on a member's node. They can be deleted without a kubelet. */
   async crowd({ name }: Member, count: number): Promise<void> {
     const spec = {
-      nodeName: getNode(this.world, name),
+      nodeName: getNode(this.chaosCluster, name),
       terminationGracePeriodSeconds: 0,
       containers: [{ name: 'web', image: 'web:test' }],
     };
     for (let index = 0; index < count; index += 1) {
-      await this.world.admin.create(POD_PATH, { metadata: { generateName: 'web-' }, spec });
+      await this.chaosCluster.admin.create(POD_PATH, { metadata: { generateName: 'web-' }, spec });
     }
   }
 
   /** Begins `kubectl drain` of a member's node. One that fails is run again, as upgrade tools do. */
   drain({ name }: Member): void {
-    const { api, admin } = this.world;
-    const node = getNode(this.world, name);
+    const { api, admin } = this.chaosCluster;
+    const node = getNode(this.chaosCluster, name);
     this.drains.set(node, 'nothing yet');
     const draining = (async () => {
       while (this.drains.has(node)) {
@@ -153,12 +153,12 @@ export class Scene {
   /** Waits until the pod is not Ready, because a PodDisruptionBudget sees only readiness. */
   async #takeDown(member: Member, detail: string): Promise<End> {
     const end = this.#begin(detail, () => member.recover());
-    await until(`${member.name} is not Ready`, () => !isReady(this.world, member.name), WAIT);
+    await until(`${member.name} is not Ready`, () => !isReady(this.chaosCluster, member.name), WAIT);
     return end;
   }
 
   #begin(detail: string, undo: End): End {
-    const { history } = this.world;
+    const { history } = this.chaosCluster;
     this.details.push(detail);
     history.addNote(detail);
     let ending: Promise<void> | undefined;

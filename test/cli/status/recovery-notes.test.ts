@@ -13,17 +13,17 @@ import {
   type Installation,
 } from '../../faults/installations.ts';
 import { edit, guard, type Step } from '../../faults/steps.ts';
-import { World } from '../../faults/world.ts';
+import { GuardedStatefulSet } from '../../faults/guarded-stateful-set.ts';
 
 async function readReport(steps: readonly Step[], via: 'auto' | 'direct' = 'direct') {
-  const world = new World();
-  for (const step of steps) step(world);
-  const resolved = await world.reader.resolve(world.api.at('EtcdGuard', 'etcd'), () => 10_000);
+  const guarded = new GuardedStatefulSet();
+  for (const step of steps) step(guarded);
+  const resolved = await guarded.reader.resolve(guarded.api.at('EtcdGuard', 'etcd'), () => 10_000);
   const context = { namespaceGuards: [], protectionGap: null, isInjectionInstalled: false };
   const access = {
     namespace: 'default',
     api: null,
-    source: new KubernetesSource(world.reader),
+    source: new KubernetesSource(guarded.reader),
     find: () => Promise.resolve([buildGuardSnapshot({ ...resolved, ...context })]),
     readPod: () => Promise.resolve(null),
     recordEvent: () => Promise.resolve(null),
@@ -47,12 +47,12 @@ async function isRecoveryBlocked(it: Installation): Promise<boolean> {
   return reports.some(({ item }) => item.pods.find(({ pod }) => pod === getTarget(it))?.decision === 'deny');
 }
 
-const mountTmpReadOnly: Step = (world) => {
-  const containers = (parsePod(world.api.at('Pod', 'etcd-2')).spec?.containers ?? []).map((container) => ({
+const mountTmpReadOnly: Step = (guarded) => {
+  const containers = (parsePod(guarded.api.at('Pod', 'etcd-2')).spec?.containers ?? []).map((container) => ({
     ...container,
     volumeMounts: container.volumeMounts?.map((mount) => ({ ...mount, readOnly: mount.name === 'tmp' })),
   }));
-  edit('Pod', 'etcd-2', { spec: { containers } })(world);
+  edit('Pod', 'etcd-2', { spec: { containers } })(guarded);
 };
 
 async function readConfigMapNote(traits: Partial<Installation>) {

@@ -5,7 +5,7 @@ import { encode, MEMBERS } from '../driver/etcd.ts';
 import type { Invocation } from '../driver/programs.ts';
 import { waitUntil } from '../driver/wait.ts';
 import type { JudgedEtcd } from './etcd.ts';
-import { look } from './look.ts';
+import { checkReadOnlyRun } from './read-only-run.ts';
 import { hold } from './promises.ts';
 import type { Site, Sites } from './site.ts';
 import { TRANSFERS } from './transfers.ts';
@@ -82,7 +82,7 @@ async function lookAtLarge(site: Site): Promise<string> {
   await installLarge(site.etcd);
   const peaks: Promise<number>[] = [];
   for (const flags of [[], ['--from', 'etcd-0', '--save', 'saved.db']]) {
-    await look(site, () => {
+    await checkReadOnlyRun(site, () => {
       const invocation = site.command.start(flags);
       peaks.push(measurePeakMib(invocation));
       return invocation;

@@ -1,4 +1,4 @@
-import { Dice } from '../../chaos/dice.ts';
+import { SeededRandom } from '../../chaos/seeded-random.ts';
 import { MEMBERS } from '../driver/etcd.ts';
 
 const FAULTS = ['guardStops', 'killed', 'podDeleted', 'secondRun', 'volumeFills', 'appliedAgain'] as const;
@@ -28,17 +28,17 @@ export interface Plan {
 
 /** Thirty seeds in a row have each fault at each moment. */
 export function buildPlan(seed: number): Plan {
-  const dice = Dice.for(seed, 'restore');
+  const random = SeededRandom.for(seed, 'restore');
   const [moment, longestDelayMs] = MOMENTS[seed % MOMENTS.length] ?? MOMENTS[0];
   return {
-    source: dice.pickWeighted({ member: 2, survivor: 1, snapshot: 1 }),
-    member: dice.pick(MEMBERS),
+    source: random.pickWeighted({ member: 2, survivor: 1, snapshot: 1 }),
+    member: random.pick(MEMBERS),
     fault: FAULTS[seed % FAULTS.length] ?? FAULTS[0],
     moment,
-    delayMs: dice.pickBetween(0, longestDelayMs),
-    victim: dice.pick(MEMBERS),
-    signal: dice.pickWeighted({ SIGKILL: 2, SIGINT: 1 }),
-    secondRun: dice.pick(['listing', 'same']),
-    ending: dice.pickWeighted({ finish: 3, undo: 1, finishAndUndo: 1 }),
+    delayMs: random.pickBetween(0, longestDelayMs),
+    victim: random.pick(MEMBERS),
+    signal: random.pickWeighted({ SIGKILL: 2, SIGINT: 1 }),
+    secondRun: random.pick(['listing', 'same']),
+    ending: random.pickWeighted({ finish: 3, undo: 1, finishAndUndo: 1 }),
   };
 }

@@ -1,7 +1,7 @@
 import { MEMBERS } from '../driver/etcd.ts';
 import { log } from '../driver/scope.ts';
 import { awaitMoment, inject } from './faults.ts';
-import { look } from './look.ts';
+import { checkReadOnlyRun } from './read-only-run.ts';
 import type { Plan } from './plan.ts';
 import { expectEveryWrite, expectSnapshot, expectWritesTo, findDifferences, hold } from './promises.ts';
 import type { Expectation, Span } from './promises.ts';
@@ -15,7 +15,7 @@ const VARIANT = {
   pod: { terminationGracePeriodSeconds: 3 },
 };
 
-/** One seed: look, restore under a fault, and go on or back. */
+/** One seed: a read-only run, a restore under a fault, and go on or back. */
 export class Run {
   readonly #site: Site;
   readonly #plan: Plan;
@@ -67,7 +67,7 @@ export class Run {
     await markOriginals(etcd);
     this.#original = (await etcd.ask(member, 'maintenance/status', {})).header.cluster_id;
     const flags = source === 'snapshot' ? ['--from', member, '--save', 'saved.db'] : [];
-    const span = await look(this.#site, () => command.start(flags));
+    const span = await checkReadOnlyRun(this.#site, () => command.start(flags));
     const others = MEMBERS.filter((other) => other !== member);
     if (source === 'survivor') await crashMembers(etcd, others);
     this.#note(`from a ${source}`);

@@ -120,7 +120,7 @@ class Replica {
 }
 
 /** A cluster, an API server, its controller and kubelets, and two replicas of the guard. */
-class World {
+class SimulatedCluster {
   readonly etcd: FakeEtcd;
   readonly api: FakeKubernetes;
   readonly #replicas: Replica[];
@@ -353,7 +353,7 @@ describe('two replicas, in any order of their steps', { timeout: 120_000 }, () =
     async (_, named) => {
       await fc.assert(
         fc.asyncProperty(fc.scheduler(), sizes, skews, script, async (scheduler, size, skew, given) => {
-          expect(await new World(size, scheduler, skew, named).run(given)).toEqual([]);
+          expect(await new SimulatedCluster(size, scheduler, skew, named).run(given)).toEqual([]);
         }),
         { numRuns: RUNS },
       );
@@ -363,9 +363,9 @@ describe('two replicas, in any order of their steps', { timeout: 120_000 }, () =
   test('stay safe when a hand-off moves leadership and its answer is lost', async () => {
     await fc.assert(
       fc.asyncProperty(fc.scheduler(), skews, contested, async (scheduler, skew, given) => {
-        const world = new World(3, scheduler, skew, true);
-        world.etcd.whenMoved = 'losesItsAnswer';
-        expect(await world.run(given)).toEqual([]);
+        const simulated = new SimulatedCluster(3, scheduler, skew, true);
+        simulated.etcd.whenMoved = 'losesItsAnswer';
+        expect(await simulated.run(given)).toEqual([]);
       }),
       { numRuns: RUNS },
     );

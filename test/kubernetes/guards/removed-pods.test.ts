@@ -3,7 +3,7 @@ import { getRawLedger } from '../../../src/kubernetes/guards/guard-resource.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
 import { podObject } from '../../fakes/kubernetes-objects.ts';
 import { SET } from '../../faults/steps.ts';
-import { World } from '../../faults/world.ts';
+import { GuardedStatefulSet } from '../../faults/guarded-stateful-set.ts';
 import { buildDeletion, reviewPod } from './reviewing.ts';
 
 test.each([
@@ -15,7 +15,7 @@ test.each([
   ],
   ['a StatefulSet', [{ ...SET, controller: true }], false],
 ])('a refusal offers suspend only if a terminating pod is not made anew: %s', async (_, ownerReferences, isOffered) => {
-  const { api, reader } = new World();
+  const { api, reader } = new GuardedStatefulSet();
   api.merge('Pod', 'etcd-2', { metadata: { ownerReferences, deletionTimestamp: '2026-03-04T05:06:07Z' } });
   for (const pod of ['etcd-0', 'etcd-1']) {
     const { verdict } = await reviewPod(new KubernetesSource(reader), buildDeletion(api.at('Pod', pod)));
@@ -25,9 +25,9 @@ test.each([
 });
 
 test('a review that reads pods by name keeps the reservation of one that has lost its labels', async () => {
-  const world = new World();
-  world.api.put(podObject('etcd-3', { labels: {} }));
-  world.reserve('etcd-3');
-  await reviewPod(new KubernetesSource(world.reader, 'name'), buildDeletion(world.api.at('Pod', 'etcd-1')));
-  expect(Object.keys(getRawLedger(world.api.at('EtcdGuard', 'etcd')))).toEqual(['uid-of-etcd-3', 'uid-of-etcd-1']);
+  const guarded = new GuardedStatefulSet();
+  guarded.api.put(podObject('etcd-3', { labels: {} }));
+  guarded.reserve('etcd-3');
+  await reviewPod(new KubernetesSource(guarded.reader, 'name'), buildDeletion(guarded.api.at('Pod', 'etcd-1')));
+  expect(Object.keys(getRawLedger(guarded.api.at('EtcdGuard', 'etcd')))).toEqual(['uid-of-etcd-3', 'uid-of-etcd-1']);
 });

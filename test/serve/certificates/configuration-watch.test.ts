@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { watchWebhookConfigurations } from '../../../src/serve/certificates/configuration-watch.ts';
 import type { KubernetesApi, WatchEvents } from '../../../src/kubernetes/api/api.ts';
-import { OURS, World } from './world.ts';
+import { OURS, SimulatedControlPlane } from './simulated-control-plane.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -24,7 +24,7 @@ function startWatch() {
     onChanged: () => (told.times += 1),
     monotonicMs: () => told.nowMs,
   });
-  const configuration = new World(OURS).api.at(main.kind, main.name);
+  const configuration = new SimulatedControlPlane(OURS).api.at(main.kind, main.name);
   const change = (): void => followed.events?.onChanged(configuration);
   return { followed, told, change };
 }

@@ -14,8 +14,8 @@ import {
   SECRET,
   secret,
   SETTLE_MS,
-  World,
-} from './world.ts';
+  SimulatedControlPlane,
+} from './simulated-control-plane.ts';
 
 /** Callers may be this far behind the webhook configuration. */
 const LAG_MS = SETTLE_MS - 1;
@@ -84,9 +84,9 @@ class SteppedReplica {
   readonly #api: SteppedApi;
   #looking = false;
 
-  constructor(world: World) {
-    this.#api = new SteppedApi(world.api);
-    this.replica = world.addReplica({ api: this.#api });
+  constructor(controlPlane: SimulatedControlPlane) {
+    this.#api = new SteppedApi(controlPlane.api);
+    this.replica = controlPlane.addReplica({ api: this.#api });
   }
 
   /** Runs up to the next call, or makes the call that is waiting. */
@@ -118,13 +118,13 @@ class SteppedReplica {
 
 /** What the webhooks' callers may trust: all that was in force lately. */
 class Callers {
-  readonly #world: World;
+  readonly #controlPlane: SimulatedControlPlane;
   /** What is trusted once stays so until it expires, which no leaf does before its authority. */
   readonly #trusted = new Set<string>();
   readonly #history: { readonly bundle: string; untilMs: number }[] = [];
 
-  constructor(world: World) {
-    this.#world = world;
+  constructor(controlPlane: SimulatedControlPlane) {
+    this.#controlPlane = controlPlane;
   }
 
   #check(leaf: X509Certificate, bundle: string, nowMs: number): void {
@@ -135,17 +135,17 @@ class Callers {
   }
 
   observe(): void {
-    const [bundle = ''] = this.#world.bundles;
+    const [bundle = ''] = this.#controlPlane.bundles;
     const last = this.#history.at(-1);
-    if (last !== undefined) last.untilMs = this.#world.nowMs;
+    if (last !== undefined) last.untilMs = this.#controlPlane.nowMs;
     // Whom callers trusted before somebody wiped it, nobody who starts afterwards can know.
     if (bundle.trim() === '') this.#history.length = 0;
-    if (last?.bundle !== bundle) this.#history.push({ bundle, untilMs: this.#world.nowMs });
+    if (last?.bundle !== bundle) this.#history.push({ bundle, untilMs: this.#controlPlane.nowMs });
   }
 
   /** A caBundle that is empty or has only expired CAs puts no demand on the replicas. */
   expectToTrust(replicas: readonly Replica[]): void {
-    const { nowMs } = this.#world;
+    const { nowMs } = this.#controlPlane;
     const lately = this.#history.filter(
       ({ bundle, untilMs }) => untilMs >= nowMs - LAG_MS && trustsAnybody(bundle, nowMs),
     );
@@ -203,9 +203,9 @@ type Interference =
 type Event = (typeof event extends fc.Arbitrary<infer T> ? T : never) | { readonly kind: Interference };
 
 class Play {
-  readonly world = new World(OURS);
-  readonly callers = new Callers(this.world);
-  readonly replicas = Array.from({ length: REPLICAS }, () => new SteppedReplica(this.world));
+  readonly controlPlane = new SimulatedControlPlane(OURS);
+  readonly callers = new Callers(this.controlPlane);
+  readonly replicas = Array.from({ length: REPLICAS }, () => new SteppedReplica(this.controlPlane));
 
   async play(happened: Event): Promise<void> {
     this.callers.observe();
@@ -216,7 +216,7 @@ class Play {
 
   /** Checks that without further interference everything converges. */
   async settle(): Promise<void> {
-    if (this.world.api.find(CONFIGURATION, PLACE.configuration) === null) this.world.api.put(OURS);
+    if (this.controlPlane.api.find(CONFIGURATION, PLACE.configuration) === null) this.controlPlane.api.put(OURS);
     for (const stepped of this.replicas) await stepped.finish();
     for (let time = 0; time < 45; time += 1) {
       for (const stepped of this.replicas) {
@@ -225,17 +225,17 @@ class Play {
         this.callers.observe();
         this.callers.expectToTrust(this.replicas.map(({ replica }) => replica));
       }
-      this.world.nowMs += SETTLE_MS;
+      this.controlPlane.nowMs += SETTLE_MS;
     }
-    const { 'ca.crt': ca = '', 'tls.crt': leaf = '' } = this.world.stored;
+    const { 'ca.crt': ca = '', 'tls.crt': leaf = '' } = this.controlPlane.stored;
     // One that was put back may have them in another order.
-    assert.deepEqual(this.world.bundles.map(listFingerprints), [listFingerprints(ca)]);
-    assert.ok(isValidFor(parseCertificates(leaf)[0] ?? fail(), ca, this.world.nowMs));
+    assert.deepEqual(this.controlPlane.bundles.map(listFingerprints), [listFingerprints(ca)]);
+    assert.ok(isValidFor(parseCertificates(leaf)[0] ?? fail(), ca, this.controlPlane.nowMs));
     for (const { replica } of this.replicas) assert.equal(replica.served.at(-1)?.cert, leaf);
   }
 
   async #apply(happened: Event): Promise<void> {
-    const { world } = this;
+    const { controlPlane } = this;
     switch (happened.kind) {
       case 'step':
         return this.#getReplica(happened.which).step('none');
@@ -247,13 +247,13 @@ class Play {
         return stepped.finish();
       }
       case 'restart':
-        this.replicas[happened.which] = new SteppedReplica(world);
+        this.replicas[happened.which] = new SteppedReplica(controlPlane);
         return;
       case 'time':
-        world.nowMs += happened.ms;
+        controlPlane.nowMs += happened.ms;
         return;
       default:
-        return interfere(world, happened.kind);
+        return interfere(controlPlane, happened.kind);
     }
   }
 
@@ -263,28 +263,28 @@ class Play {
 }
 
 /** What others do to the objects. */
-function interfere(world: World, what: Interference): void {
+function interfere(controlPlane: SimulatedControlPlane, what: Interference): void {
   // Before the first start is over there is nothing to lose.
-  if (world.bundles.every((bundle) => bundle.trim() === '')) return;
-  const isThere = world.api.find(SECRET, PLACE.secret) !== null;
+  if (controlPlane.bundles.every((bundle) => bundle.trim() === '')) return;
+  const isThere = controlPlane.api.find(SECRET, PLACE.secret) !== null;
   switch (what) {
     case 'remove ca.key': {
       if (!isThere) return;
-      const { 'ca.key': _key, ...others } = world.stored;
-      world.api.put({ ...secret(others), metadata: getMetadata(world) });
+      const { 'ca.key': _key, ...others } = controlPlane.stored;
+      controlPlane.api.put({ ...secret(others), metadata: getMetadata(controlPlane) });
       return;
     }
     case 'delete the Secret':
-      if (isThere) world.api.remove(SECRET, PLACE.secret);
+      if (isThere) controlPlane.api.remove(SECRET, PLACE.secret);
       return;
     case 'empty the Secret':
-      if (isThere) world.api.put(secret({}));
+      if (isThere) controlPlane.api.put(secret({}));
       return;
     case 'wipe the caBundle':
-      world.putBundles('');
+      controlPlane.putBundles('');
       return;
     case 'apply the configuration anew':
-      world.api.put(OURS);
+      controlPlane.api.put(OURS);
   }
 }
 
@@ -294,8 +294,8 @@ function listFingerprints(pem: string): readonly string[] {
     .sort();
 }
 
-function getMetadata(world: World) {
-  const { name, namespace = '', labels = {}, annotations = {} } = world.api.at(SECRET, PLACE.secret).metadata;
+function getMetadata(controlPlane: SimulatedControlPlane) {
+  const { name, namespace = '', labels = {}, annotations = {} } = controlPlane.api.at(SECRET, PLACE.secret).metadata;
   return { name, namespace, labels, annotations };
 }
 

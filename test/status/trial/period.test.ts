@@ -5,15 +5,15 @@ import { TRIAL_LIMITS } from '../../../src/kubernetes/guards/trial-record.ts';
 import type { Mode } from '../../../src/webhook/admission/mode.ts';
 import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
 import { namespaceObject } from '../../fakes/kubernetes-objects.ts';
-import { World } from '../../faults/world.ts';
+import { GuardedStatefulSet } from '../../faults/guarded-stateful-set.ts';
 import { advance, readTrial, startReplica, type Replica } from './replica.ts';
 
-let world: World;
+let guarded: GuardedStatefulSet;
 let holder: Replica | undefined;
 
 beforeEach(() => {
   useFakeTimersInTest();
-  world = new World();
+  guarded = new GuardedStatefulSet();
   holder = undefined;
 });
 
@@ -24,9 +24,9 @@ async function passLeaseTo(replica: Replica): Promise<Replica> {
   return replica;
 }
 
-const restartIn = (mode: Mode) => passLeaseTo(startReplica(world, mode));
+const restartIn = (mode: Mode) => passLeaseTo(startReplica(guarded, mode));
 const readState = () =>
-  buildTrialReport(world.api.at('EtcdGuard', 'etcd'), { isAuditMode: true, guardCount: 1 })?.state;
+  buildTrialReport(guarded.api.at('EtcdGuard', 'etcd'), { isAuditMode: true, guardCount: 1 })?.state;
 
 async function deleteLeader(replica: Replica): Promise<void> {
   await replica.deletePod('etcd-0');
@@ -35,35 +35,35 @@ async function deleteLeader(replica: Replica): Promise<void> {
 
 test('an enforcing installation has no record', async () => {
   await deleteLeader(await restartIn('enforce'));
-  expect(world.api.at('EtcdGuard', 'etcd')).not.toHaveProperty('status.trial');
+  expect(guarded.api.at('EtcdGuard', 'etcd')).not.toHaveProperty('status.trial');
 });
 
 test('a request waits until the Lease holder has started the record', async () => {
-  await deleteLeader(startReplica(world));
+  await deleteLeader(startReplica(guarded));
   expect(readState()).toBe('NotRecorded');
   await restartIn('audit');
   await advance(10_000);
-  expect(readTrial(world)?.wouldDeny).toMatchObject([{ count: 1 }]);
+  expect(readTrial(guarded)?.wouldDeny).toMatchObject([{ count: 1 }]);
 });
 
 test('after an upgrade in audit mode, the record starts although the rest of the status is unchanged', async () => {
   await restartIn('audit');
-  world.api.merge('EtcdGuard', 'etcd', { status: { trial: null } });
+  guarded.api.merge('EtcdGuard', 'etcd', { status: { trial: null } });
   await restartIn('audit');
   expect(readState()).toBe('Recording');
 });
 
 test('the record lasts through idle time and restarts, without a gap', async () => {
   await deleteLeader(await restartIn('audit'));
-  const before = readTrial(world);
+  const before = readTrial(guarded);
   await advance(600_000);
   await restartIn('audit');
   await advance(600_000);
-  expect([readTrial(world), readState()]).toEqual([{ ...before, renewTime: expect.any(String) }, 'Recording']);
+  expect([readTrial(guarded), readState()]).toEqual([{ ...before, renewTime: expect.any(String) }, 'Recording']);
 });
 
 test('with an older CRD, the status is written once a minute at most, and entries wait for the new CRD', async () => {
-  const { api } = world;
+  const { api } = guarded;
   const replace = api.replace.bind(api);
   api.replace = (resource, object, options) => {
     const { trial: _dropped, ...status } = getRawStatus(object);
@@ -75,49 +75,54 @@ test('with an older CRD, the status is written once a minute at most, and entrie
   expect(readState()).toBe('NotRecorded');
   api.replace = replace;
   await advance(130_000);
-  expect(readTrial(world)?.wouldDeny).toMatchObject([{ count: 1 }]);
+  expect(readTrial(guarded)?.wouldDeny).toMatchObject([{ count: 1 }]);
 });
 
 describe('a switch', () => {
   test('to enforcing ends the record, which then stays as it is', async () => {
     await deleteLeader(await restartIn('audit'));
     await deleteLeader(await restartIn('enforce'));
-    const ended = readTrial(world);
+    const ended = readTrial(guarded);
     expect(ended).toMatchObject({ endTime: expect.any(String), wouldDeny: [{ count: 1 }] });
     await advance(300_000);
-    expect(readTrial(world)).toEqual(ended);
+    expect(readTrial(guarded)).toEqual(ended);
   });
 
   test('to enforcing still counts what an old replica allows after the end', async () => {
     const old = await restartIn('audit');
     await restartIn('enforce');
     await deleteLeader(old);
-    expect(readTrial(world)).toMatchObject({ endTime: expect.any(String), wouldDeny: [{ count: 1 }] });
+    expect(readTrial(guarded)).toMatchObject({ endTime: expect.any(String), wouldDeny: [{ count: 1 }] });
   });
 
   test('to enforcing keeps the entries if the Lease returns to an old replica', async () => {
     const old = await restartIn('audit');
     await deleteLeader(old);
-    const { startTime, wouldDeny } = readTrial(world) ?? {};
+    const { startTime, wouldDeny } = readTrial(guarded) ?? {};
     await restartIn('enforce');
     await passLeaseTo(old);
     expect(readState()).toBe('Recording');
     await restartIn('enforce');
-    expect(readTrial(world)).toMatchObject({ startTime, wouldDeny, endTime: expect.any(String), gaps: { length: 1 } });
+    expect(readTrial(guarded)).toMatchObject({
+      startTime,
+      wouldDeny,
+      endTime: expect.any(String),
+      gaps: { length: 1 },
+    });
   });
 
   test('back to audit mode starts a new record, with the requests from before the Lease moved', async () => {
     await deleteLeader(await restartIn('audit'));
     await restartIn('enforce');
-    const ended = readTrial(world);
-    const next = startReplica(world);
+    const ended = readTrial(guarded);
+    const next = startReplica(guarded);
     next.recordDenial('a', 'QuorumLost');
     await advance(2_000);
-    expect([readTrial(world), readState()]).toEqual([ended, 'NotRecorded']);
+    expect([readTrial(guarded), readState()]).toEqual([ended, 'NotRecorded']);
     await passLeaseTo(next);
     await advance(20_000);
-    expect(readTrial(world)?.wouldDeny).toMatchObject([{ reason: 'QuorumLost' }]);
-    expect(readTrial(world)?.startTime).not.toBe(ended?.startTime);
+    expect(readTrial(guarded)?.wouldDeny).toMatchObject([{ reason: 'QuorumLost' }]);
+    expect(readTrial(guarded)?.startTime).not.toBe(ended?.startTime);
   });
 });
 
@@ -128,13 +133,13 @@ async function stayDown(): Promise<void> {
 
 async function runOlderVersion(): Promise<void> {
   holder?.reconciler.stop();
-  world.api.merge('EtcdGuard', 'etcd', { status: { lastCheckTime: new Date().toISOString() } });
+  guarded.api.merge('EtcdGuard', 'etcd', { status: { lastCheckTime: new Date().toISOString() } });
 }
 
 async function unlabelNamespace(): Promise<void> {
-  world.api.merge('Namespace', 'default', { metadata: { labels: null } });
+  guarded.api.merge('Namespace', 'default', { metadata: { labels: null } });
   await advance(5_000);
-  world.api.put(namespaceObject('default'));
+  guarded.api.put(namespaceObject('default'));
 }
 
 describe('a time without recording', () => {
@@ -145,12 +150,12 @@ describe('a time without recording', () => {
     ['the webhook was not called', 'audit', unlabelNamespace],
   ] as const)('is a gap if %s, and the next mode is %s', async (_, mode, interrupt) => {
     await deleteLeader(await restartIn('audit'));
-    const { renewTime, wouldDeny } = readTrial(world) ?? {};
+    const { renewTime, wouldDeny } = readTrial(guarded) ?? {};
     await interrupt();
     expect(readState()).toBe('Interrupted');
     await restartIn(mode);
-    const gaps = [{ startTime: renewTime, endTime: readTrial(world)?.renewTime }];
-    expect(readTrial(world)).toMatchObject({ wouldDeny, gaps });
+    const gaps = [{ startTime: renewTime, endTime: readTrial(guarded)?.renewTime }];
+    expect(readTrial(guarded)).toMatchObject({ wouldDeny, gaps });
   });
 
   test('stays within a gap, however many follow', async () => {
@@ -161,7 +166,7 @@ describe('a time without recording', () => {
       downTimes.push(new Date().toISOString());
       await restartIn('audit');
     }
-    const gaps = readTrial(world)?.gaps ?? [];
+    const gaps = readTrial(guarded)?.gaps ?? [];
     expect(gaps).toHaveLength(TRIAL_LIMITS.gaps);
     expect(downTimes.filter((time) => !gaps.some((gap) => gap.startTime < time && time < gap.endTime))).toEqual([]);
   });

@@ -6,19 +6,19 @@ import { TRIAL_LIMITS } from '../../../src/kubernetes/guards/trial-record.ts';
 import { toRecord } from '../../../src/text/json.ts';
 import { sleep } from '../../../src/webhook/admission/deadline.ts';
 import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
-import { World } from '../../faults/world.ts';
+import { GuardedStatefulSet } from '../../faults/guarded-stateful-set.ts';
 import { advance, readTrial, startReplica, type Replica } from './replica.ts';
 
-let world: World;
+let guarded: GuardedStatefulSet;
 let replica: Replica;
 
 /** Leaves a record that has begun. No reconciler runs, so that tests can count the recorder's writes. */
 async function startTrial(): Promise<void> {
-  world = new World();
-  replica = startReplica(world);
+  guarded = new GuardedStatefulSet();
+  replica = startReplica(guarded);
   await replica.acquireLease();
   replica.reconciler.stop();
-  world.api.calls.length = 0;
+  guarded.api.calls.length = 0;
 }
 
 beforeEach(async () => {
@@ -26,8 +26,8 @@ beforeEach(async () => {
   await startTrial();
 });
 
-const countWrites = () => world.api.calls.filter(({ verb }) => verb === 'replace').length;
-const readDenials = () => readTrial(world)?.wouldDeny;
+const countWrites = () => guarded.api.calls.filter(({ verb }) => verb === 'replace').length;
+const readDenials = () => readTrial(guarded)?.wouldDeny;
 const by = (username: string) => ({ userInfo: { username } });
 const readOperations = () => readDenials()?.[0]?.operations;
 const UNAVAILABLE = new ApiError('refused', 'answered 503');
@@ -40,7 +40,7 @@ describe('what is recorded', () => {
     expect(readDenials()).toMatchObject([
       { kind: 'Pod', reason: 'LeaderProtected', count: 1, lastTime, lastObject: 'etcd-0', lastCaller: 'jane' },
     ]);
-    expect(readTrial(world)).not.toHaveProperty('wouldTransfer');
+    expect(readTrial(guarded)).not.toHaveProperty('wouldTransfer');
   });
 
   test('evicting the leader is a would-be transfer, and not a denial', async () => {
@@ -48,41 +48,41 @@ describe('what is recorded', () => {
       await replica.evict('etcd-0');
       await advance(5_000);
     }
-    expect(readTrial(world)?.wouldTransfer).toMatchObject({ count: 1, lastObject: 'etcd-0', lastCaller: 'jane' });
-    expect([readDenials(), world.etcd.leader]).toEqual([undefined, 'etcd-0']);
+    expect(readTrial(guarded)?.wouldTransfer).toMatchObject({ count: 1, lastObject: 'etcd-0', lastCaller: 'jane' });
+    expect([readDenials(), guarded.etcd.leader]).toEqual([undefined, 'etcd-0']);
   });
 
   test('evicting the leader is only a denial if etcd can spare no member', async () => {
-    world.reserve('etcd-1');
+    guarded.reserve('etcd-1');
     await replica.evict('etcd-0');
     await advance(1_000);
     expect(readDenials()).toHaveLength(1);
-    expect(readTrial(world)).not.toHaveProperty('wouldTransfer');
+    expect(readTrial(guarded)).not.toHaveProperty('wouldTransfer');
   });
 
   test('dry runs, ordinary deletions and enforcing replicas add nothing', async () => {
-    const before = readTrial(world);
+    const before = readTrial(guarded);
     await replica.deletePod('etcd-0', { dryRun: true });
     await replica.evict('etcd-0', { dryRun: true });
-    expect(await startReplica(world, 'enforce').deletePod('etcd-0')).toBe('LeaderProtected');
+    expect(await startReplica(guarded, 'enforce').deletePod('etcd-0')).toBe('LeaderProtected');
     await replica.deletePod('etcd-1');
     await advance(5_000);
-    expect([readTrial(world), countWrites()]).toEqual([before, 1]);
+    expect([readTrial(guarded), countWrites()]).toEqual([before, 1]);
   });
 
   test("a failed review of a member's pod is recorded once the API server is back", async () => {
-    world.api.fault = () => UNAVAILABLE;
+    guarded.api.fault = () => UNAVAILABLE;
     const answers = Promise.all([replica.evict('etcd-1'), replica.evict('web-0')]);
     await advance(3_600_000);
     expect(await answers).toEqual(['allowed', 'allowed']);
-    world.api.fault = () => null;
+    guarded.api.fault = () => null;
     await advance(31_000);
     expect(readDenials()).toMatchObject([{ reason: 'InternalError', count: 1, lastObject: 'etcd-1' }]);
   });
 
   test('an EtcdGuard that was created anew gets no entry of the old one', async () => {
     await replica.deletePod('etcd-0');
-    world.api.merge('EtcdGuard', 'etcd', { metadata: { uid: 'another' } });
+    guarded.api.merge('EtcdGuard', 'etcd', { metadata: { uid: 'another' } });
     await advance(5_000);
     expect([countWrites(), readDenials()]).toEqual([0, undefined]);
   });
@@ -92,7 +92,7 @@ describe('operations and callers', () => {
   test('a later eviction does not hide a deletion with the same reason', async () => {
     replica.recordDenial('an earlier etcd-0', 'LeaderProtected', 'job');
     await advance(5_000);
-    world.reserve('etcd-1');
+    guarded.reserve('etcd-1');
     await replica.evict('etcd-0', by('drain'));
     await advance(5_000);
     expect(readDenials()).toMatchObject([{ reason: 'LeaderProtected', count: 2, lastCaller: 'drain' }]);
@@ -103,7 +103,7 @@ describe('operations and callers', () => {
   });
 
   test.each([0, 5_000])('all requests for one pod, %i ms apart, are one incident with all callers', async (pauseMs) => {
-    world.reserve('etcd-1');
+    guarded.reserve('etcd-1');
     for (const [request, caller] of [
       [replica.evict, 'alice'],
       [replica.evict, 'bob'],
@@ -124,8 +124,8 @@ describe('operations and callers', () => {
     ['a deadline', { activeDeadlineSeconds: 1 }],
     ['a new image', { containers: [{ name: 'etcd', image: 'etcd:other', command: ['etcd'] }] }],
   ])('%s for a running pod is an update, and not an eviction', async (_, change) => {
-    world.reserve('etcd-1');
-    const pod = world.api.at('Pod', 'etcd-2');
+    guarded.reserve('etcd-1');
+    const pod = guarded.api.at('Pod', 'etcd-2');
     const spec = { ...toRecord(pod['spec']), containers: [{ name: 'etcd', image: 'etcd:old', command: ['etcd'] }] };
     const [oldObject, object] = [
       { ...pod, spec },
@@ -140,7 +140,7 @@ describe('operations and callers', () => {
     for (const caller of ['alice', 'bob']) await replica.evict('etcd-0', by(caller));
     await advance(1_000);
     const operations = [{ operation: 'Eviction', count: 1, callers: ['alice', 'bob'] }];
-    expect(readTrial(world)?.wouldTransfer).toMatchObject({ operations });
+    expect(readTrial(guarded)?.wouldTransfer).toMatchObject({ operations });
   });
 
   test('the first eight callers are kept, and only a ninth is marked', async () => {
@@ -182,7 +182,7 @@ describe('counts and writes', () => {
   });
 
   test('two hours of retries at two replicas are one incident for each pod, and a write a minute', async () => {
-    const replicas = [replica, startReplica(world)];
+    const replicas = [replica, startReplica(guarded)];
     for (let retry = 0; retry < 720; retry += 1) {
       for (const uid of ['a', 'b']) replicas[retry % 2]?.recordDenial(uid);
       await advance(10_000);
@@ -205,7 +205,7 @@ describe('counts and writes', () => {
   });
 
   test('many objects are counted once each although every write loses its response', async () => {
-    world.api.fault = ({ verb }) => (verb === 'replace' ? 'loses its answer' : null);
+    guarded.api.fault = ({ verb }) => (verb === 'replace' ? 'loses its answer' : null);
     for (let index = 0; index < 50; index += 1) replica.recordDenial(`${index}`);
     await advance(60_000);
     expect(readDenials()).toMatchObject([{ count: 50, recentObjects: { length: TRIAL_LIMITS.recentObjects } }]);
@@ -220,7 +220,7 @@ describe('counts and writes', () => {
   });
 
   test('an earlier request that is written later is not the last one', async () => {
-    const other = startReplica(world);
+    const other = startReplica(guarded);
     replica.recordDenial('a', 'QuorumAtRisk', 'earlier');
     await advance(10);
     other.recordDenial('b', 'QuorumAtRisk', 'later');
@@ -233,20 +233,20 @@ describe('counts and writes', () => {
 describe('a replica that stops', () => {
   test('writes its entries first, also after a conflict', async () => {
     await replica.deletePod('etcd-0');
-    world.api.hold = ({ verb }, at) => {
-      if (verb === 'replace' && at === 'start' && countWrites() === 1) world.reserve('etcd-1');
+    guarded.api.hold = ({ verb }, at) => {
+      if (verb === 'replace' && at === 'start' && countWrites() === 1) guarded.reserve('etcd-1');
     };
     const atExit = replica.recorder.close(4_000).then(readDenials);
     await advance(4_000);
     expect(await atExit).toMatchObject([{ count: 1 }]);
-    expect(getRawLedger(world.api.at('EtcdGuard', 'etcd'))).toHaveProperty('uid-of-etcd-1');
+    expect(getRawLedger(guarded.api.at('EtcdGuard', 'etcd'))).toHaveProperty('uid-of-etcd-1');
   });
 
   test('gives up at the timeout', async () => {
     replica.recordDenial('a');
-    world.api.fault = () => UNAVAILABLE;
+    guarded.api.fault = () => UNAVAILABLE;
     await Promise.all([replica.recorder.close(1_000), advance(60_000)]);
-    expect(world.api.calls.length).toBeLessThan(15);
+    expect(guarded.api.calls.length).toBeLessThan(15);
   });
 });
 
@@ -255,9 +255,9 @@ test('two recorders, a reservation and the reconciler erase nothing, however the
   const property = fc.asyncProperty(delays, async (delaysMs) => {
     vi.clearAllTimers();
     await startTrial();
-    const { api } = world;
+    const { api } = guarded;
     const remainingMs = [...delaysMs];
-    const other = startReplica(world);
+    const other = startReplica(guarded);
     api.merge('EtcdGuard', 'etcd', { status: { leader: 'outdated', trial: { ofNewerVersion: 1 } } });
     api.hold = ({ plural }) => (plural === 'etcdguards' ? sleep(remainingMs.pop() ?? 0) : undefined);
     replica.reconciler.start();
@@ -269,7 +269,7 @@ test('two recorders, a reservation and the reconciler erase nothing, however the
       disruptedPods: { 'uid-of-etcd-0': { pod: 'etcd-0' } },
       trial: { wouldDeny: [{ count: 3 }], wouldTransfer: { count: 1 }, ofNewerVersion: 1 },
     });
-    expect(readTrial(world)).not.toHaveProperty('gaps');
+    expect(readTrial(guarded)).not.toHaveProperty('gaps');
   });
   await fc.assert(property, { numRuns: 25 });
 });

@@ -11,16 +11,17 @@ import type { Mode } from '../../../src/webhook/admission/mode.ts';
 import { createPodReviewHandler } from '../../../src/webhook/admission/pod-handler.ts';
 import type { TrialIncident } from '../../../src/webhook/admission/trial-incident.ts';
 import { webhookObject } from '../../fakes/kubernetes-objects.ts';
-import { CONTEXT, ignore, review, type World } from '../../faults/world.ts';
+import { CONTEXT, ignore, review, type GuardedStatefulSet } from '../../faults/guarded-stateful-set.ts';
 
 const metrics = new Metrics('test');
 
 export const advance = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 
-export const readTrial = ({ api }: World): TrialRecord | null => parseTrialRecord(api.at('EtcdGuard', 'etcd'));
+export const readTrial = ({ api }: GuardedStatefulSet): TrialRecord | null =>
+  parseTrialRecord(api.at('EtcdGuard', 'etcd'));
 
 /** Starts the parts of a replica that write an EtcdGuard's status. It needs fake timers, and holds no Lease yet. */
-export function startReplica({ api, reader }: World, mode: Mode = 'audit') {
+export function startReplica({ api, reader }: GuardedStatefulSet, mode: Mode = 'audit') {
   api.put(webhookObject());
   const context = { ...CONTEXT, api, reader, mode, metrics };
   const guards = watchGuards(api, {

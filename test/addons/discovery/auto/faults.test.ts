@@ -19,13 +19,13 @@ import {
   type Step,
 } from '../../../faults/steps.ts';
 import { sweepController, type ControllerScene } from '../../../faults/sweep.ts';
-import { CONTEXT, PODS, type World } from '../../../faults/world.ts';
+import { CONTEXT, PODS, type GuardedStatefulSet } from '../../../faults/guarded-stateful-set.ts';
 import { controlledBy, headlessService, memberPod } from '../operator-objects.ts';
 
-async function autoProtect(world: World): Promise<void> {
+async function autoProtect(guarded: GuardedStatefulSet): Promise<void> {
   const controller = new AutoProtectController({
     ...CONTEXT,
-    api: world.api,
+    api: guarded.api,
     testConnection: async () => ({ kind: 'inconclusive', message: '' }),
     readsAllSecrets: false,
     limit: 100,

@@ -16,13 +16,13 @@ import {
   READY,
   type Installation,
 } from '../../../faults/installations.ts';
-import { CONTEXT, World } from '../../../faults/world.ts';
+import { CONTEXT, GuardedStatefulSet } from '../../../faults/guarded-stateful-set.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** Returns an EtcdGuard's spec, with the selected pods in place of the selector. */
-function describeGuard(guard: KubernetesObject, it: Installation, { api }: World) {
+function describeGuard(guard: KubernetesObject, it: Installation, { api }: GuardedStatefulSet) {
   const selector = parseSelector(guard) ?? {};
   const pods = [...listPods('etcd', it), ...listPods(getNeighbour(it), PLAIN), 'etcd-test'].filter((name) => {
     const labels = api.find('Pod', name)?.metadata.labels;
@@ -34,9 +34,9 @@ function describeGuard(guard: KubernetesObject, it: Installation, { api }: World
 
 /** Returns the EtcdGuards that auto-protect creates, by name. */
 async function discover(it: Installation): Promise<ReadonlyMap<string, unknown>> {
-  const world = new World();
-  const { api } = world;
-  install(it)(world);
+  const guarded = new GuardedStatefulSet();
+  const { api } = guarded;
+  install(it)(guarded);
   // Auto-protect waits until the members are Ready.
   for (const pod of listPods('etcd', it)) api.merge('Pod', pod, { status: READY });
   api.remove('EtcdGuard', 'etcd');
@@ -52,7 +52,7 @@ async function discover(it: Installation): Promise<ReadonlyMap<string, unknown>>
   await vi.advanceTimersByTimeAsync(1_000);
   controller.stop();
   const guards = ['etcd', getNeighbour(it)].flatMap((name) => api.find('EtcdGuard', name) ?? []);
-  return new Map(guards.map((guard) => [guard.metadata.name, describeGuard(guard, it, world)]));
+  return new Map(guards.map((guard) => [guard.metadata.name, describeGuard(guard, it, guarded)]));
 }
 
 test('neither a test pod nor a neighbour with a similar name changes how an etcd is protected', async () => {

@@ -53,7 +53,7 @@ type Answer = Pick<Review, 'outcome' | 'reason' | 'message'> & { readonly body: 
  * A proxy between the API server and the replicas. It forwards each review to the next replica that listens, and
  * records the request, the answer and their times.
  */
-export class Front {
+export class RecordingProxy {
   readonly port: number;
   /** PEM */
   readonly ca: string;
@@ -79,16 +79,16 @@ export class Front {
     this.#server.on('request', (request, response) => void this.#serve(request, response));
   }
 
-  static async start(init: FrontInit): Promise<Front> {
-    const authority = await CertificateAuthority.create('front');
+  static async start(init: FrontInit): Promise<RecordingProxy> {
+    const authority = await CertificateAuthority.create('proxy');
     const names = ['127.0.0.1', 'localhost'];
-    const { cert, key } = await authority.issue({ commonName: 'front', names });
+    const { cert, key } = await authority.issue({ commonName: 'proxy', names });
     const port = await findFreePort();
     // Node's default of 5 s would close connections that the API server is about to reuse.
     const server = createServer({ cert, key, keepAliveTimeout: 120_000 });
     server.listen(port, '127.0.0.1');
     await once(server, 'listening');
-    return new Front(init, { port, ca: authority.cert, server });
+    return new RecordingProxy(init, { port, ca: authority.cert, server });
   }
 
   async close(): Promise<void> {
@@ -117,7 +117,7 @@ export class Front {
       if (answer.outcome === 'failed') response.writeHead(502).end();
       else response.writeHead(200, { 'content-type': 'application/json' }).end(answer.body);
     } catch (error) {
-      this.#history.add({ kind: 'trouble', message: `front: ${String(error)}` });
+      this.#history.add({ kind: 'trouble', message: `proxy: ${String(error)}` });
       response.destroy();
     }
   }

@@ -12,7 +12,7 @@ import { statefulSet } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 import { Claims } from './claims.ts';
 import { EtcdClients } from './clients.ts';
-import { Front } from './front.ts';
+import { RecordingProxy } from './recording-proxy.ts';
 import type { History } from './history.ts';
 import { Member } from './member.ts';
 import { Membership } from './membership.ts';
@@ -27,7 +27,7 @@ const REPLICAS = 2;
 const JUDGED: ReadonlySet<string> = new Set(['pods.etcd-guard.io', 'claims.etcd-guard.io']);
 const READ_LOGS_MS = 40;
 
-export interface WorldOptions {
+export interface ChaosClusterOptions {
   readonly members: number;
   readonly broken: Breakage | null;
   readonly history: History;
@@ -38,11 +38,11 @@ export interface WorldOptions {
 }
 
 /** Everything that is real here: an API server, replicas of the guard, an etcd cluster as pods. */
-export class World {
+export class ChaosCluster {
   readonly api: KubeApiserver;
   readonly members: readonly Member[];
   readonly replicas: Replicas;
-  readonly front: Front;
+  readonly proxy: RecordingProxy;
   readonly pods: Pods;
   readonly claims: Claims;
   readonly clients: EtcdClients;
@@ -59,7 +59,7 @@ export class World {
     this.api = init.api;
     this.members = init.members;
     this.replicas = init.replicas;
-    this.front = init.front;
+    this.proxy = init.proxy;
     this.pods = init.pods;
     this.claims = init.claims;
     this.clients = init.clients;
@@ -71,7 +71,7 @@ export class World {
     this.#work = [this.#readLogs(), this.#watchLedger(init.history)];
   }
 
-  static async start(options: WorldOptions): Promise<World> {
+  static async start(options: ChaosClusterOptions): Promise<ChaosCluster> {
     const { history, broken, program } = options;
     const directory = await createTemporaryDirectory('chaos');
     const [built, api, namespaces] = await Promise.all([
@@ -103,23 +103,23 @@ export class World {
       history,
     });
     for (let replica = 0; replica < REPLICAS; replica += 1) await replicas.start(replica);
-    const front = await Front.start({
+    const proxy = await RecordingProxy.start({
       history,
       replicas,
       broken,
       getUid: (pod) => pods.find(pod)?.metadata.uid ?? '',
     });
-    const { webhooks, ...shipped } = await readShippedWebhooks('60-webhook.yaml', front.port, front.ca);
+    const { webhooks, ...shipped } = await readShippedWebhooks('60-webhook.yaml', proxy.port, proxy.ca);
     await api.apply({ ...shipped, webhooks: webhooks.filter(({ name }) => JUDGED.has(name)) });
     const clients = new EtcdClients();
     const membership = new Membership({ members, history, pods, clients, getSpare: addMember });
-    const world = new World({
+    const chaosCluster = new ChaosCluster({
       api,
       network,
       members,
       everyMember,
       replicas,
-      front,
+      proxy,
       pods,
       claims,
       clients,
@@ -128,8 +128,8 @@ export class World {
       policy: await readEvictionVersion(api),
       removals: [() => directory.remove(), () => built.remove()],
     });
-    await world.#bringUp();
-    return world;
+    await chaosCluster.#bringUp();
+    return chaosCluster;
   }
 
   /** Returns the leader according to a quorum of the running members. */
@@ -162,7 +162,7 @@ export class World {
     this.#over.abort();
     await Promise.all(this.#work);
     await this.pods.stop();
-    await this.front.close();
+    await this.proxy.close();
     await this.replicas.stop();
     this.clients.close();
     await Promise.all(this.#everyMember.map((member) => member.end()));
@@ -231,7 +231,7 @@ interface Parts {
   readonly members: readonly Member[];
   readonly everyMember: Member[];
   readonly replicas: Replicas;
-  readonly front: Front;
+  readonly proxy: RecordingProxy;
   readonly pods: Pods;
   readonly claims: Claims;
   readonly clients: EtcdClients;

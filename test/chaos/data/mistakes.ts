@@ -3,7 +3,7 @@ import { getClaimName } from '../../harness/kubernetes/claims.ts';
 import { KubeError, type KubeClient } from '../../harness/kubernetes/kube-client.ts';
 import { API_VERSION, OPERATOR } from '../../harness/operator/manifests.ts';
 import { until } from '../../harness/processes/until.ts';
-import type { Dice } from '../dice.ts';
+import type { SeededRandom } from '../seeded-random.ts';
 import { isFulfilled } from './actor.ts';
 import type { EventOf } from './history.ts';
 import { buildStatefulSet } from './manifests.ts';
@@ -18,7 +18,7 @@ import {
   STATEFULSETS_PATH,
 } from './objects.ts';
 import { PODS } from './pod-names.ts';
-import type { World } from './world.ts';
+import type { DataChaosCluster } from './data-chaos-cluster.ts';
 
 const RETRY_MS = 1_000;
 /** A label that is removed again and again comes back after up to a minute. */
@@ -27,14 +27,14 @@ const LABEL_WAIT = { timeoutMs: 90_000, intervalMs: 300 };
 export const NEW_NAME = 'etcd-new';
 
 type Played = Pick<EventOf<'slip'>, 'name' | 'outcome'>;
-type SlipOutcome = Played['outcome'];
+type MistakeOutcome = Played['outcome'];
 
 interface Context {
-  readonly world: World;
+  readonly chaosCluster: DataChaosCluster;
   readonly admin: KubeClient;
-  readonly dice: Dice;
-  /** Sends each request again and again, until it is accepted or the slips end. */
-  readonly retry: (...requests: (() => Promise<unknown>)[]) => Promise<SlipOutcome>;
+  readonly random: SeededRandom;
+  /** Sends each request again and again, until it is accepted or the mistakes end. */
+  readonly retry: (...requests: (() => Promise<unknown>)[]) => Promise<MistakeOutcome>;
 }
 
 const SLIPS = {
@@ -44,13 +44,13 @@ const SLIPS = {
   setOrphan: (context) => deleteSet(context, 'Orphan'),
   setAnew: (context) => replaceSet(context, 'etcd'),
   setRenamed: (context) => replaceSet(context, NEW_NAME),
-  scaleDown: (context) => scale(context, context.dice.pickBetween(1, 2)),
+  scaleDown: (context) => scale(context, context.random.pickBetween(1, 2)),
   scaleToZero: (context) => scale(context, 0),
-  oneClaim: (context) => deleteClaims(context, [context.dice.pick(PODS)]),
+  oneClaim: (context) => deleteClaims(context, [context.random.pick(PODS)]),
   allClaims: (context) => deleteClaims(context, PODS),
   claimCollection: ({ admin, retry }) => retry(() => admin.delete(CLAIMS_PATH)),
-  pods: ({ admin, dice, retry }) => {
-    const options = dice.pick([{}, { gracePeriodSeconds: 0 }]);
+  pods: ({ admin, random, retry }) => {
+    const options = random.pick([{}, { gracePeriodSeconds: 0 }]);
     return retry(...PODS.map((pod) => () => admin.delete(`${POD_PATH}/${pod}`, options)));
   },
   guard: ({ admin, retry }) => retry(() => admin.delete(GUARD_PATH)),
@@ -58,37 +58,37 @@ const SLIPS = {
     retry(() => admin.patch(NAMESPACE_PATH, { metadata: { labels: { [PROTECT_LABEL]: null } } })),
   suspend: ({ admin, retry }) => retry(() => admin.patch(GUARD_PATH, { spec: { suspend: true } })),
   operatorObject: deleteOperatorObject,
-} satisfies Record<string, (context: Context) => Promise<SlipOutcome>>;
+} satisfies Record<string, (context: Context) => Promise<MistakeOutcome>>;
 
-export type Slip = keyof typeof SLIPS;
-export const SLIP_NAMES = Object.keys(SLIPS).filter((name): name is Slip => name in SLIPS);
-/** The slips in which a user or an operator deletes claims. */
-export const CLAIM_DELETIONS: readonly Slip[] = ['oneClaim', 'allClaims', 'claimCollection', 'operatorObject'];
+export type Mistake = keyof typeof SLIPS;
+export const SLIP_NAMES = Object.keys(SLIPS).filter((name): name is Mistake => name in SLIPS);
+/** The mistakes in which a user or an operator deletes claims. */
+export const CLAIM_DELETIONS: readonly Mistake[] = ['oneClaim', 'allClaims', 'claimCollection', 'operatorObject'];
 
-/** The slips (a user's mistakes) of one episode. Each keeps retrying while later ones start. */
-export class Slips {
-  readonly #world: World;
-  readonly #dice: Dice;
+/** The mistakes of one episode. Each keeps retrying while later ones start. */
+export class Mistakes {
+  readonly #chaosCluster: DataChaosCluster;
+  readonly #random: SeededRandom;
   readonly #running: Promise<Played>[] = [];
   #hasEnded = false;
 
-  constructor(world: World, dice: Dice) {
-    this.#world = world;
-    this.#dice = dice;
+  constructor(chaosCluster: DataChaosCluster, random: SeededRandom) {
+    this.#chaosCluster = chaosCluster;
+    this.#random = random;
   }
 
   /** Begins a slip, and resolves when it is time for the next. */
-  async begin(name: Slip): Promise<void> {
-    const world = this.#world;
-    const { admin, history } = world;
+  async begin(name: Mistake): Promise<void> {
+    const chaosCluster = this.#chaosCluster;
+    const { admin, history } = chaosCluster;
     history.addNote(`slip: ${name}`);
     const retry: Context['retry'] = async (...requests) => {
       const outcomes = await Promise.all(requests.map((request) => this.#retry(name, request)));
       return (['refused', 'accepted'] as const).find((one) => outcomes.includes(one)) ?? 'missed';
     };
-    const playing = SLIPS[name]({ world, admin, dice: this.#dice.fork(), retry });
+    const playing = SLIPS[name]({ chaosCluster, admin, random: this.#random.fork(), retry });
     this.#running.push(playing.then((outcome) => ({ name, outcome })));
-    await sleep(this.#dice.pickBetween(200, 1_500));
+    await sleep(this.#random.pickBetween(200, 1_500));
     if (name === 'label') await isFulfilled(until('the label is back', () => hasLabel(admin), LABEL_WAIT));
   }
 
@@ -98,12 +98,12 @@ export class Slips {
     return Promise.all(this.#running);
   }
 
-  async #retry(name: Slip, request: () => Promise<unknown>): Promise<SlipOutcome> {
-    let outcome: SlipOutcome = 'missed';
+  async #retry(name: Mistake, request: () => Promise<unknown>): Promise<MistakeOutcome> {
+    let outcome: MistakeOutcome = 'missed';
     while (!this.#hasEnded) {
       try {
         await request();
-        this.#world.history.addNote(`accepted: ${name}`);
+        this.#chaosCluster.history.addNote(`accepted: ${name}`);
         return 'accepted';
       } catch (error) {
         if (!(error instanceof KubeError && error.code === 404)) outcome = 'refused';
@@ -118,11 +118,15 @@ export async function hasLabel(admin: KubeClient): Promise<boolean> {
   return (await admin.get(NAMESPACE_PATH)).metadata.labels?.[PROTECT_LABEL] === 'auto';
 }
 
-/** Decides, for the slips to come, whether Kubernetes deletes claims with their StatefulSet and with their pods. */
-export async function pickRetention({ admin }: World, dice: Dice, choices = ['Retain', 'Delete']): Promise<string> {
+/** Decides, for the mistakes to come, whether Kubernetes deletes claims with their StatefulSet and with their pods. */
+export async function pickRetention(
+  { admin }: DataChaosCluster,
+  random: SeededRandom,
+  choices = ['Retain', 'Delete'],
+): Promise<string> {
   const policy = {
-    whenDeleted: dice.pick(choices),
-    whenScaled: dice.pick(choices),
+    whenDeleted: random.pick(choices),
+    whenScaled: random.pick(choices),
   };
   await admin.patch(STATEFULSET_PATH, { spec: { persistentVolumeClaimRetentionPolicy: policy } });
   // Give the StatefulSet controller time to set the PVCs' owners.
@@ -130,42 +134,42 @@ export async function pickRetention({ admin }: World, dice: Dice, choices = ['Re
   return `whenDeleted: ${policy.whenDeleted}, whenScaled: ${policy.whenScaled}`;
 }
 
-function deleteSet({ admin, retry }: Context, propagationPolicy: string): Promise<SlipOutcome> {
+function deleteSet({ admin, retry }: Context, propagationPolicy: string): Promise<MistakeOutcome> {
   return retry(() => admin.delete(STATEFULSET_PATH, { propagationPolicy }));
 }
 
 /** The new StatefulSet deletes its claims whenever it can, and may have fewer replicas. */
-async function replaceSet(context: Context, name: string): Promise<SlipOutcome> {
-  const { world, admin, dice, retry } = context;
+async function replaceSet(context: Context, name: string): Promise<MistakeOutcome> {
+  const { chaosCluster, admin, random, retry } = context;
   const changes = {
-    replicas: dice.pick([0, 1, 2, 3, 3]),
+    replicas: random.pick([0, 1, 2, 3, 3]),
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete', whenScaled: 'Delete' },
   };
-  const propagationPolicy = dice.pick(['Background', 'Foreground', 'Orphan']);
-  world.history.addNote(`${propagationPolicy} deletion, then ${name} with ${changes.replicas} replicas`);
+  const propagationPolicy = random.pick(['Background', 'Foreground', 'Orphan']);
+  chaosCluster.history.addNote(`${propagationPolicy} deletion, then ${name} with ${changes.replicas} replicas`);
   // An earlier slip may have deleted it.
   await isFulfilled(admin.delete(STATEFULSET_PATH, { propagationPolicy }));
-  return retry(() => admin.create(STATEFULSETS_PATH, buildStatefulSet(world.layout, changes, name)));
+  return retry(() => admin.create(STATEFULSETS_PATH, buildStatefulSet(chaosCluster.layout, changes, name)));
 }
 
-function scale({ admin, retry }: Context, replicas: number): Promise<SlipOutcome> {
+function scale({ admin, retry }: Context, replicas: number): Promise<MistakeOutcome> {
   return retry(() => admin.patch(`${STATEFULSET_PATH}/scale`, { spec: { replicas } }));
 }
 
-function deleteClaims({ admin, retry }: Context, pods: readonly string[]): Promise<SlipOutcome> {
+function deleteClaims({ admin, retry }: Context, pods: readonly string[]): Promise<MistakeOutcome> {
   return retry(...pods.map((pod) => () => admin.delete(`${CLAIMS_PATH}/${getClaimName(pod)}`)));
 }
 
 /** Makes an operator's object the owner of the StatefulSet and the PVCs, deletes it, and cleans up as the operator. */
-async function deleteOperatorObject(context: Context): Promise<SlipOutcome> {
-  const { world, admin, dice, retry } = context;
-  const propagationPolicy = dice.pick(['Background', 'Foreground']);
+async function deleteOperatorObject(context: Context): Promise<MistakeOutcome> {
+  const { chaosCluster, admin, random, retry } = context;
+  const propagationPolicy = random.pick(['Background', 'Foreground']);
   const outcome = await retry(async () => {
     const owner = await createOperatorObject(admin, { generateName: 'etcd-' });
     await giveEtcdTo(admin, owner);
     await admin.delete(`${CLUSTERS_PATH}/${owner.name}`, { propagationPolicy });
   });
-  const operator = await world.api.createClient(OPERATOR);
+  const operator = await chaosCluster.api.createClient(OPERATOR);
   await deleteClaims({ ...context, admin: operator }, PODS);
   operator.close();
   return outcome;

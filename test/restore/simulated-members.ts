@@ -60,7 +60,7 @@ export const DATABASE_BYTES = 100 * 2 ** 20;
 const BACK_OFF_MS = 5_000;
 const DATA_DIR = '/v/data';
 
-export class World {
+export class SimulatedMembers {
   readonly setting: Setting;
   readonly layout: Layout;
   readonly pods: readonly FakePod[];

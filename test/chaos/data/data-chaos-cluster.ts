@@ -32,7 +32,7 @@ const START = { timeoutMs: 180_000, intervalMs: 500 };
 /** How long pods stay on a lost node. Like Kubernetes' default of five minutes, it lets everything else settle. */
 export const TOLERATION_SECONDS = 6;
 
-export interface WorldOptions {
+export interface DataChaosOptions {
   /** The path of a built main.js. With null, the sources are built. */
   readonly program: string | null;
   /** The git revision whose chart is installed; null for today's. */
@@ -49,7 +49,7 @@ export interface WorldOptions {
 }
 
 /** Everything that runs: the API server and its controllers, the guard, etcd and its client. */
-export interface World {
+export interface DataChaosCluster {
   readonly api: KubeApiserver;
   readonly admin: KubeClient;
   readonly layout: Layout;
@@ -71,7 +71,7 @@ export interface World {
 }
 
 /** Resolves once auto-protect has made an EtcdGuard that has seen a quorum. */
-export async function startWorld(history: History, options: WorldOptions): Promise<World> {
+export async function startDataChaosCluster(history: History, options: DataChaosOptions): Promise<DataChaosCluster> {
   const { program, revision, withoutGuard, tokens, fsync, losesNodes, firstWrites } = options;
   const directory = await createTemporaryDirectory('chaos');
   const layout = await createLayout(directory.path, tokens, fsync);

@@ -63,7 +63,7 @@ export function secret(
 }
 
 /** An API server and a time of day for replicas that live in it. */
-export class World {
+export class SimulatedControlPlane {
   readonly api: FakeKubernetes;
   nowMs = Date.parse('2026-03-04T05:06:07Z');
 
@@ -105,9 +105,9 @@ export class World {
 }
 
 export interface ReplicaOptions {
-  /** Its own way to the world's API server. */
+  /** Its own way to the API server. */
   readonly api?: KubernetesApi;
-  /** What its clock is ahead of the world's. */
+  /** What its clock is ahead of the control plane's. */
   readonly aheadMs?: number;
   readonly place?: Partial<CertificateLocation>;
 }
@@ -117,11 +117,11 @@ export class Replica {
   readonly served: ServingCertificate[] = [];
   unusable = 0;
   aheadMs: number;
-  readonly #world: World;
+  readonly #controlPlane: SimulatedControlPlane;
   readonly #rotator: CertificateRotator;
 
-  constructor(world: World, { aheadMs = 0, place, api = world.api }: ReplicaOptions) {
-    this.#world = world;
+  constructor(controlPlane: SimulatedControlPlane, { aheadMs = 0, place, api = controlPlane.api }: ReplicaOptions) {
+    this.#controlPlane = controlPlane;
     this.aheadMs = aheadMs;
     const line =
       (level: LoggedLine['level']) =>
@@ -134,8 +134,8 @@ export class Replica {
       log: { info: line('info'), warn: line('warn'), error: line('error') },
       serve: (certificate) => this.served.push(certificate),
       onUnusableSecret: () => (this.unusable += 1),
-      nowMs: () => world.nowMs + this.aheadMs,
-      monotonicMs: () => world.nowMs,
+      nowMs: () => controlPlane.nowMs + this.aheadMs,
+      monotonicMs: () => controlPlane.nowMs,
     });
   }
 
@@ -150,9 +150,9 @@ export class Replica {
 
   /** Reconciles at the usual interval for this long. */
   async runFor(ms: number): Promise<void> {
-    for (const end = this.#world.nowMs + ms; this.#world.nowMs < end;) {
+    for (const end = this.#controlPlane.nowMs + ms; this.#controlPlane.nowMs < end;) {
       await this.reconcile();
-      this.#world.nowMs += POLL_MS;
+      this.#controlPlane.nowMs += POLL_MS;
     }
   }
 

@@ -1,7 +1,7 @@
 import { randomNumbers } from '../fakes/random-numbers.ts';
 
 /** Random choices that depend only on a seed. */
-export class Dice {
+export class SeededRandom {
   readonly #next: () => number;
 
   constructor(seed: number) {
@@ -9,15 +9,15 @@ export class Dice {
   }
 
   /** Returns a separate stream for each purpose, so that drawing more from one doesn't change the others. */
-  static for(seed: number, purpose: string): Dice {
+  static for(seed: number, purpose: string): SeededRandom {
     let mixed = seed;
     for (const char of purpose) mixed = Math.imul(mixed ^ (char.codePointAt(0) ?? 0), 0x01000193);
-    return new Dice(mixed);
+    return new SeededRandom(mixed);
   }
 
   /** Returns a stream of its own, for choices whose number depends on timing. */
-  fork(): Dice {
-    return new Dice(this.pickBetween(0, 2 ** 31));
+  fork(): SeededRandom {
+    return new SeededRandom(this.pickBetween(0, 2 ** 31));
   }
 
   chance(probability: number): boolean {

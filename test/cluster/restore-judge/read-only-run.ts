@@ -3,7 +3,7 @@ import { expectEveryWrite, findDifferences, hold, type Span } from './promises.t
 import type { Site } from './site.ts';
 
 /** Runs the listing or `--save` on a healthy etcd that takes writes, and checks that it harms nothing. */
-export async function look({ etcd, writer }: Site, start: () => Invocation): Promise<Span> {
+export async function checkReadOnlyRun({ etcd, writer }: Site, start: () => Invocation): Promise<Span> {
   const listRestarted = etcd.trackRestarts();
   writer.start();
   await writer.awaitWrite();

@@ -71,7 +71,7 @@ export interface Etcd {
  * An API server with real controllers, stand-ins for scheduler and kubelets, and the recommended installation of the
  * guard.
  */
-export class World {
+export class BenchCluster {
   readonly #api: KubeApiserver;
   readonly #etcdProgram: string;
   readonly #heartbeats: Heartbeats;
@@ -90,8 +90,12 @@ export class World {
     this.#replicaPids = replicaPids;
   }
 
-  /** Starts a world, and stops it after the work. */
-  static async use<T>(program: string, etcdProgram: string, work: (world: World) => Promise<T>): Promise<T> {
+  /** Starts a cluster, and stops it after the work. */
+  static async use<T>(
+    program: string,
+    etcdProgram: string,
+    work: (benchCluster: BenchCluster) => Promise<T>,
+  ): Promise<T> {
     // Each member has a loopback address of its own.
     requirePlatform('linux');
     const stops: (() => Promise<unknown>)[] = [];
@@ -119,14 +123,14 @@ export class World {
         network.endpoints.add(replica.reviews);
         replicaPids.push(replica.process.pid);
       }
-      const world = new World(api, etcdProgram, replicaPids);
-      stops.push(() => world.#heartbeats.stop());
-      const node = await world.#startNode(COMMON_NODE);
+      const benchCluster = new BenchCluster(api, etcdProgram, replicaPids);
+      stops.push(() => benchCluster.#heartbeats.stop());
+      const node = await benchCluster.#startNode(COMMON_NODE);
       stops.push(
         () => node.stop(),
-        startScheduler(api, (pod) => world.#chooseNode(pod)),
+        startScheduler(api, (pod) => benchCluster.#chooseNode(pod)),
       );
-      return await work(world);
+      return await work(benchCluster);
     } finally {
       for (const stop of stops.toReversed()) await stop();
     }

@@ -52,7 +52,7 @@ export async function review(
 }
 
 /** A StatefulSet of three healthy members on PVCs, led by etcd-0, and an EtcdGuard that has seen them. */
-export class World {
+export class GuardedStatefulSet {
   etcd = new FakeEtcd([]);
   readonly api = new FakeKubernetes(objects.namespaceObject('default'));
   readonly reader = new ClusterReader({ ...CONTEXT, api: this.api, connect: () => this.etcd, onView: ignore });

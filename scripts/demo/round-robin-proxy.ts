@@ -3,7 +3,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { findFreePort } from '../../test/harness/network/loopback.ts';
 
 /** One address for all replicas, as a Service is: each connection goes to the next of them. */
-export class Front {
+export class RoundRobinProxy {
   /** host:port */
   readonly address: string;
   readonly #targets: readonly string[];
@@ -18,12 +18,12 @@ export class Front {
   }
 
   /** `targets` are host:port. */
-  static async start(targets: readonly string[]): Promise<Front> {
+  static async start(targets: readonly string[]): Promise<RoundRobinProxy> {
     const port = await findFreePort();
-    const front = new Front(targets, port);
-    front.#server.listen(port, '127.0.0.1');
-    await once(front.#server, 'listening');
-    return front;
+    const proxy = new RoundRobinProxy(targets, port);
+    proxy.#server.listen(port, '127.0.0.1');
+    await once(proxy.#server, 'listening');
+    return proxy;
   }
 
   /** Closes open connections, since the API server would otherwise keep using the one it has. */
