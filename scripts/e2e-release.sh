@@ -26,7 +26,7 @@ kubectl=(kubectl)
 
 setup_node
 version="$(jq -r .version "$root/package.json")"
-latest_commit="$(sed -n "s/^export const LATEST_RELEASE = '\(.*\)';/\1/p" "$root/test/harness/programs/earlier-program.ts")"
+latest_commit="$(node -p 'require(process.argv[1]).LATEST_RELEASE' "$root/test/harness/programs/releases.ts")"
 latest_version="$(git -C "$root" show "$latest_commit:package.json" | jq -r .version)"
 home=https://git.example.com/owner/etcd-guard
 source_url="$home/blob/v$version"

@@ -7,7 +7,8 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { parseObjects, findOnly, render, renderTogether, ROOT } from '../deploy/manifests.ts';
 import { PROTECTED } from '../harness/guard/admission-webhook.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
-import { unpackEarlierTree, FIRST_CHART, LAST_OF_0_1, RELEASED } from '../harness/programs/earlier-program.ts';
+import { unpackEarlierTree } from '../harness/programs/earlier-program.ts';
+import { RELEASES } from '../harness/programs/releases.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readOffSwitchArguments } from '../harness/docs/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
@@ -201,7 +202,7 @@ describe('the off switch, while etcd-guard is down', () => {
 
   beforeAll(async () => {
     directory = await createTemporaryDirectory('off-switch');
-    await unpackEarlierTree(LAST_OF_0_1, 'deploy', directory.path);
+    await unpackEarlierTree(RELEASES['0.1.0+3'], 'deploy', directory.path);
   });
 
   afterAll(async () => {
@@ -258,7 +259,7 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
 
   beforeAll(async () => {
     directory = await createTemporaryDirectory('upgrade');
-    for (const revision of [RELEASED, FIRST_CHART]) {
+    for (const revision of [RELEASES['0.1.0+1'], RELEASES['0.1.0+2']]) {
       await mkdir(join(directory.path, revision));
       await unpackEarlierTree(revision, 'deploy', join(directory.path, revision));
     }
@@ -289,7 +290,7 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
   }
 
   test('with the chart, which narrows the webhook only once the pod is labelled', async () => {
-    await helm('install', 'etcd-guard', join(directory.path, FIRST_CHART, CHART), '--create-namespace');
+    await helm('install', 'etcd-guard', join(directory.path, RELEASES['0.1.0+2'], CHART), '--create-namespace');
     await until('the guard is taken', () => createGuard().then(() => true));
     await until('it is protected', async () => !(await canGo(hidden, dryRun)));
 
@@ -315,7 +316,7 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
   test('with the folder webhook, with or without the component match-conditions', async () => {
     const kubectl = await findCurrentKubectl();
     const ways = [
-      await render(kubectl, join(directory.path, RELEASED, 'deploy/webhook')),
+      await render(kubectl, join(directory.path, RELEASES['0.1.0+1'], 'deploy/webhook')),
       await renderTogether(kubectl, ['webhook'], []),
       await renderTogether(kubectl, ['webhook'], ['webhook/components/match-conditions']),
     ];

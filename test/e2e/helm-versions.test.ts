@@ -10,7 +10,8 @@ import { PROTECTED } from '../harness/guard/admission-webhook.ts';
 import { GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
 import { InstalledGuard } from '../harness/installations/installed-guard.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
-import { buildEarlierProgram, LATEST_RELEASE, unpackEarlierTree } from '../harness/programs/earlier-program.ts';
+import { buildEarlierProgram, unpackEarlierTree } from '../harness/programs/earlier-program.ts';
+import { LATEST_RELEASE } from '../harness/programs/releases.ts';
 import { findHelmBinary, HELM_MAJORS, type HelmMajor } from '../harness/programs/helm.ts';
 
 const [INSTALL = ''] = /^helm install .*/m.exec(readPage('README.md')) ?? [];

@@ -11,7 +11,8 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { DEPLOY, renderText, renderTogether, ROOT } from '../deploy/manifests.ts';
 import { PROTECTED, REFUSED } from '../harness/guard/admission-webhook.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
-import { buildEarlierProgram, unpackEarlierTree, LAST_OF_0_1, RELEASED } from '../harness/programs/earlier-program.ts';
+import { buildEarlierProgram, unpackEarlierTree } from '../harness/programs/earlier-program.ts';
+import { RELEASES } from '../harness/programs/releases.ts';
 import { GuardedEtcd, getNode } from '../harness/installations/guarded-cluster.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readOffSwitchArguments, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
@@ -53,7 +54,7 @@ describe('an installation', () => {
   const images: Record<string, string> = {};
 
   beforeAll(async () => {
-    const released = await buildEarlierProgram(RELEASED);
+    const released = await buildEarlierProgram(RELEASES['0.1.0+1']);
     directory = await createTemporaryDirectory('installation');
     Object.assign(images, { released, [packageJson.version]: inject('program') });
     cluster = await InstalledGuard.start(images);
@@ -63,7 +64,7 @@ describe('an installation', () => {
     });
     folder = (await hasCel(cluster.api)) ? 'webhook' : 'overlays/webhook/legacy';
     await mkdir(join(directory.path, 'released'));
-    await unpackEarlierTree(RELEASED, 'deploy', join(directory.path, 'released'));
+    await unpackEarlierTree(RELEASES['0.1.0+1'], 'deploy', join(directory.path, 'released'));
     const earlier = await renderText(kubectl, join(directory.path, 'released/deploy', folder));
     manifests = {
       released: earlier.replace(/(image: etcd-guard):\S+/, '$1:released'),
@@ -236,8 +237,8 @@ describe('an installation', () => {
     async () => {
       const checkout = join(directory.path, 'last-release');
       await mkdir(checkout);
-      await unpackEarlierTree(LAST_OF_0_1, CHART, checkout);
-      images['0.1.0'] = await buildEarlierProgram(LAST_OF_0_1);
+      await unpackEarlierTree(RELEASES['0.1.0+3'], CHART, checkout);
+      images['0.1.0'] = await buildEarlierProgram(RELEASES['0.1.0+3']);
       await runHelm('upgrade', 'etcd-guard', join(checkout, CHART), '--reset-values', '--wait');
       expect(await upgradeAndRollBack('0.1.0')).toEqual([]);
     },

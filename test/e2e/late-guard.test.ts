@@ -5,7 +5,9 @@ import { readAlerts } from '../../scripts/monitoring/rules.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { parseExpression } from '../deploy/promql.ts';
 import type { AutoProtected } from '../harness/installations/auto-protected.ts';
-import { BEFORE_FAIL_FOR_ETCD, buildEarlierProgram } from '../harness/programs/earlier-program.ts';
+import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
+import { RELEASES } from '../harness/programs/releases.ts';
+import { testNightly } from '../harness/runner/once.ts';
 import type { EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
 import { until } from '../harness/processes/until.ts';
@@ -27,7 +29,7 @@ let upgraded: UpgradedCluster;
 beforeAll(async () => {
   upgraded = await UpgradedCluster.start({
     program: inject('program'),
-    revision: BEFORE_FAIL_FOR_ETCD,
+    revision: RELEASES['0.2.0'],
     flags: '--set=autoProtect.enabled=true',
     firstHost: 187,
     // The taint eviction controller needs an index that the DaemonSet controller creates.
@@ -76,7 +78,7 @@ async function traceCalls(request: () => Promise<string>) {
 }
 
 describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () => {
-  test('a rollback to the previous release, and the next upgrade, keep the protection', async () => {
+  testNightly('a rollback to 0.2.0, and the next upgrade, keep the protection', async () => {
     const isServed = async () => {
       const text = await admin.requestText('GET', CONFIGURATION);
       return text.match(/"caBundle":/g)?.length === text.match(/"clientConfig":/g)?.length;
@@ -86,7 +88,7 @@ describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () 
     await upgraded.paste('helm rollback etcd-guard -n etcd-guard');
     expect(await admin.requestText('GET', CONFIGURATION)).not.toMatch(/other-|-for-guard/);
     await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toBe('allowed');
-    await cluster.startReplica(await buildEarlierProgram(BEFORE_FAIL_FOR_ETCD));
+    await cluster.startReplica(await buildEarlierProgram(RELEASES['0.2.0']));
     await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toMatch(LEADER_DENIED);
 
     // The earlier replicas answer until the rollout has replaced them.

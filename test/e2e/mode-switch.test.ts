@@ -7,7 +7,9 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { DEPLOY } from '../deploy/manifests.ts';
 import { DELETION_PROTECTION, FAIL_FOR_ETCD } from '../harness/installations/auto-protected.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
-import { buildEarlierProgram, LAST_OF_0_4 } from '../harness/programs/earlier-program.ts';
+import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
+import { RELEASES } from '../harness/programs/releases.ts';
+import { testNightly } from '../harness/runner/once.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readBlocks } from '../harness/docs/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
@@ -44,7 +46,7 @@ describe('the commands of docs/audit-mode.md for Helm', () => {
   beforeAll(async () => {
     upgraded = await UpgradedCluster.start({
       program: inject('program'),
-      revision: LAST_OF_0_4,
+      revision: RELEASES['0.4.1'],
       flags: `--set autoProtect.enabled=true,${FAIL_FOR_ETCD},${DELETION_PROTECTION}`,
       firstHost: 207,
     });
@@ -115,13 +117,17 @@ describe('the commands of docs/audit-mode.md for Helm', () => {
     expect([await readValues(), await readGuard()]).toEqual([values, guard]);
   }, 300_000);
 
-  test('can be followed by a rollback to 0.4.1, which enforces', async () => {
-    const guard = await readGuard();
-    await upgraded.rollBack(await buildEarlierProgram(LAST_OF_0_4));
-    await expectEnforcing();
-    await expect.poll(async () => JSON.stringify((await api.admin.get(GUARD)).status), POLL).not.toContain('Audit');
-    expect(await readGuard()).toEqual(guard);
-  }, 300_000);
+  testNightly(
+    'can be followed by a rollback to 0.4.1, which enforces',
+    async () => {
+      const guard = await readGuard();
+      await upgraded.rollBack(await buildEarlierProgram(RELEASES['0.4.1']));
+      await expectEnforcing();
+      await expect.poll(async () => JSON.stringify((await api.admin.get(GUARD)).status), POLL).not.toContain('Audit');
+      expect(await readGuard()).toEqual(guard);
+    },
+    300_000,
+  );
 });
 
 test('the commands of docs/audit-mode.md for kustomize switch to audit mode and back', async ({ onTestFinished }) => {

@@ -2,14 +2,8 @@ import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { PROTECTED } from '../harness/guard/admission-webhook.ts';
 import { DELETION_PROTECTION, FAIL_FOR_ETCD, type AutoProtected } from '../harness/installations/auto-protected.ts';
-import {
-  BEFORE_FAIL_FOR_ETCD,
-  buildEarlierProgram,
-  FIRST_CHART,
-  FIRST_DELETION_PROTECTION,
-  LAST_OF_0_4,
-  LATEST_RELEASE,
-} from '../harness/programs/earlier-program.ts';
+import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
+import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { readBlocks, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
 import { casesNightly, testNightly } from '../harness/runner/once.ts';
@@ -27,7 +21,7 @@ let cluster: AutoProtected;
 
 beforeAll(async () => {
   const program = inject('program');
-  upgraded = await UpgradedCluster.start({ program, revision: FIRST_CHART, firstHost: 195 });
+  upgraded = await UpgradedCluster.start({ program, revision: RELEASES['0.1.0+2'], firstHost: 195 });
   ({ cluster } = upgraded);
 });
 
@@ -56,7 +50,7 @@ testNightly(
     const { spec } = await readGuard(AUTO);
     expect(spec).toHaveProperty('policy.shutdown', 'Allow');
 
-    await upgraded.rollBack(await buildEarlierProgram(FIRST_CHART));
+    await upgraded.rollBack(await buildEarlierProgram(RELEASES['0.1.0+2']));
     await expect.poll(() => tryDelete(AUTO, 'etcd-0'), POLL).toBe('allowed');
     await expect.poll(() => tryDelete(ENABLED, 'etcd-1'), POLL).toContain('policy.unknown');
     await expect.poll(() => readGuard(AUTO), POLL).not.toHaveProperty('spec.policy.shutdown');
@@ -117,8 +111,8 @@ testNightly(
   'the upgrade from the release before deletion protection, and its rollback, lose nothing and orphan no EtcdGuard',
   async () => {
     const { api } = cluster;
-    const earlier = await buildEarlierProgram(BEFORE_FAIL_FOR_ETCD);
-    const chart = await upgraded.unpackChart(BEFORE_FAIL_FOR_ETCD);
+    const earlier = await buildEarlierProgram(RELEASES['0.2.0']);
+    const chart = await upgraded.unpackChart(RELEASES['0.2.0']);
     const install = `helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values --set autoProtect.enabled=true`;
     const upgrade = `${UPGRADE.trim()} --set ${DELETION_PROTECTION}`;
     const claimOwners = Array.from({ length: 3 }, () => 'PersistentVolumeClaim');
@@ -181,8 +175,8 @@ testNightly(
   'the upgrade from 0.3.0 loses nothing, nor does its rollback, which goes past a later change of values',
   async () => {
     const { admin } = cluster.api;
-    const earlier = await buildEarlierProgram(FIRST_DELETION_PROTECTION);
-    const chart = await upgraded.unpackChart(FIRST_DELETION_PROTECTION);
+    const earlier = await buildEarlierProgram(RELEASES['0.3.0']);
+    const chart = await upgraded.unpackChart(RELEASES['0.3.0']);
     const values = `--set autoProtect.enabled=true,${DELETION_PROTECTION}`;
     const listPolicies = () =>
       admin.requestText('GET', '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies');
@@ -256,7 +250,7 @@ async function expectNothingLost(namespace: string, changeVersion: () => Promise
   expect(await tryRemove(`/api/v1/namespaces/${namespace}`, { dryRun: ['All'] })).toContain('has deletion protection');
 }
 
-test.each([...casesNightly([['0.4.1', LAST_OF_0_4] as const]), ['the latest release', LATEST_RELEASE] as const])(
+test.each([...casesNightly([['0.4.1', RELEASES['0.4.1']] as const]), ['the latest release', LATEST_RELEASE] as const])(
   'the upgrade from %s, and its rollback, lose nothing',
   async (_, revision) => {
     const earlier = await buildEarlierProgram(revision);

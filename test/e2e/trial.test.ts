@@ -8,7 +8,8 @@ import { DELETION_PROTECTION, FAIL_FOR_ETCD, startChartReplica } from '../harnes
 import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
 import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
-import { buildEarlierProgram, LAST_OF_0_5, LAST_OF_0_6 } from '../harness/programs/earlier-program.ts';
+import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
+import { RELEASES } from '../harness/programs/releases.ts';
 
 const POLL = { timeout: 60_000, interval: 300 };
 const TIMEOUT_MS = 300_000;
@@ -24,10 +25,16 @@ let earlier: { readonly program: string; readonly chart: string };
 let totalsOnly: typeof earlier;
 
 beforeAll(async () => {
-  upgraded = await UpgradedCluster.start({ program, revision: LAST_OF_0_5, flags: VALUES, firstHost: 210 });
+  upgraded = await UpgradedCluster.start({ program, revision: RELEASES['0.5.0'], flags: VALUES, firstHost: 210 });
   ({ api } = upgraded.cluster);
-  earlier = { program: await buildEarlierProgram(LAST_OF_0_5), chart: await upgraded.unpackChart(LAST_OF_0_5) };
-  totalsOnly = { program: await buildEarlierProgram(LAST_OF_0_6), chart: await upgraded.unpackChart(LAST_OF_0_6) };
+  earlier = {
+    program: await buildEarlierProgram(RELEASES['0.5.0']),
+    chart: await upgraded.unpackChart(RELEASES['0.5.0']),
+  };
+  totalsOnly = {
+    program: await buildEarlierProgram(RELEASES['0.6.0']),
+    chart: await upgraded.unpackChart(RELEASES['0.6.0']),
+  };
 }, TIMEOUT_MS);
 
 afterAll(async () => {

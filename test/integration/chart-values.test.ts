@@ -7,7 +7,8 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { renderNotes } from '../deploy/chart-notes.ts';
 import { findOnly, parseObjects, ROOT } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { LAST_OF_0_4, LATEST_RELEASE, readEarlierFile } from '../harness/programs/earlier-program.ts';
+import { readEarlierFile } from '../harness/programs/earlier-program.ts';
+import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 
@@ -194,7 +195,7 @@ test.each([
 
 test.for([
   ['the latest release', LATEST_RELEASE],
-  ['0.4.1', LAST_OF_0_4],
+  ['0.4.1', RELEASES['0.4.1']],
 ] as const)(
   'the defaults of %s, which --reuse-values keeps, render the same',
   async ([, revision], { onTestFinished }) => {

@@ -1,33 +1,23 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { listCrdFields, readManifest } from '../harness/guard/crd-fields.ts';
-import {
-  BEFORE_FAIL_FOR_ETCD,
-  readEarlierFile,
-  FIRST_CHART,
-  FIRST_DELETION_PROTECTION,
-  FIRST_OF_0_4,
-  LAST_OF_0_1,
-  LAST_OF_0_3,
-  LAST_OF_0_4,
-  LAST_OF_0_5,
-  LAST_OF_0_6,
-} from '../harness/programs/earlier-program.ts';
+import { readEarlierFile } from '../harness/programs/earlier-program.ts';
+import { RELEASES } from '../harness/programs/releases.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
 const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
 /** What the docs call each released revision. */
 const VERSIONS = {
-  [LAST_OF_0_6]: '0.6.0',
-  [LAST_OF_0_5]: '0.5.0',
-  [LAST_OF_0_4]: '0.4.1',
-  [FIRST_OF_0_4]: '0.4.0',
-  [LAST_OF_0_3]: '0.3.1',
-  [FIRST_DELETION_PROTECTION]: '0.3.0',
-  [BEFORE_FAIL_FOR_ETCD]: '0.2',
-  [LAST_OF_0_1]: '0.1',
-  [FIRST_CHART]: 'a 0.1 whose chart has no value `autoProtect`',
+  [RELEASES['0.6.0']]: '0.6.0',
+  [RELEASES['0.5.0']]: '0.5.0',
+  [RELEASES['0.4.1']]: '0.4.1',
+  [RELEASES['0.4.0']]: '0.4.0',
+  [RELEASES['0.3.1']]: '0.3.1',
+  [RELEASES['0.3.0']]: '0.3.0',
+  [RELEASES['0.2.0']]: '0.2',
+  [RELEASES['0.1.0+3']]: '0.1',
+  [RELEASES['0.1.0+2']]: 'a 0.1 whose chart has no value `autoProtect`',
 };
 
 /** Returns the paragraph that says what a rollback to this revision loses. */
@@ -51,21 +41,21 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 }
 
 test.each([
-  [LAST_OF_0_6, null],
-  [LAST_OF_0_5, LAST_OF_0_6],
-  [LAST_OF_0_4, LAST_OF_0_5],
-  [FIRST_OF_0_4, LAST_OF_0_4],
-  [LAST_OF_0_3, FIRST_OF_0_4],
-  [FIRST_DELETION_PROTECTION, LAST_OF_0_3],
-  [BEFORE_FAIL_FOR_ETCD, FIRST_DELETION_PROTECTION],
-  [LAST_OF_0_1, BEFORE_FAIL_FOR_ETCD],
-  [FIRST_CHART, LAST_OF_0_1],
+  [RELEASES['0.6.0'], null],
+  [RELEASES['0.5.0'], RELEASES['0.6.0']],
+  [RELEASES['0.4.1'], RELEASES['0.5.0']],
+  [RELEASES['0.4.0'], RELEASES['0.4.1']],
+  [RELEASES['0.3.1'], RELEASES['0.4.0']],
+  [RELEASES['0.3.0'], RELEASES['0.3.1']],
+  [RELEASES['0.2.0'], RELEASES['0.3.0']],
+  [RELEASES['0.1.0+3'], RELEASES['0.2.0']],
+  [RELEASES['0.1.0+2'], RELEASES['0.1.0+3']],
 ] as const)('the docs name each field that a rollback to %s removes', async (older, newer) => {
   const lists = await Promise.all(
     CRDS.map(async (file) => listAddedFields(await readCrd(file, newer), await readCrd(file, older))),
   );
   const fields = lists.flat();
   // Each release up to 0.3.1 has added fields. Later ones need not.
-  expect(fields.length > 0 || newer === null || newer === LAST_OF_0_4 || newer === FIRST_OF_0_4).toBe(true);
+  expect(fields.length > 0 || newer === null || newer === RELEASES['0.4.1'] || newer === RELEASES['0.4.0']).toBe(true);
   expect(fields.filter((field) => !readParagraph(older).includes(`\`${field}\``))).toEqual([]);
 });

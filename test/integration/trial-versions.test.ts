@@ -9,7 +9,8 @@ import { addEntry, type TrialEntry } from '../../src/status/trial/tally.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { SEED } from '../fakes/seed.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
-import { LAST_OF_0_6, unpackEarlierTree } from '../harness/programs/earlier-program.ts';
+import { unpackEarlierTree } from '../harness/programs/earlier-program.ts';
+import { RELEASES } from '../harness/programs/releases.ts';
 
 // The code of 0.6.0 and today's code add to one record, as they do during an upgrade and after a rollback.
 
@@ -20,7 +21,7 @@ beforeAll(async () => {
   directory = await createTemporaryDirectory('trial-versions');
   const checkout = join(directory.path, 'checkout');
   await mkdir(checkout);
-  await unpackEarlierTree(LAST_OF_0_6, 'src', checkout);
+  await unpackEarlierTree(RELEASES['0.6.0'], 'src', checkout);
   await symlink(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
   const tally: { addEntry: typeof addEntry } = await import(join(checkout, 'src/status/trial/tally.ts'));
   const record: { trialSchema: typeof trialSchema } = await import(

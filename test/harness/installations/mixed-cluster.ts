@@ -1,6 +1,7 @@
 import { webhookConfiguration, PROTECTED } from '../guard/admission-webhook.ts';
 import { CertificateAuthority } from '../network/certificates.ts';
-import { buildEarlierProgram, RELEASED } from '../programs/earlier-program.ts';
+import { buildEarlierProgram } from '../programs/earlier-program.ts';
+import { RELEASES } from '../programs/releases.ts';
 import { startGuard, type GuardProcess } from '../guard/guard-process.ts';
 import { GUARD_USER, GuardedEtcd, install, type GuardedEtcdOptions } from './guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../kubernetes/kube-apiserver.ts';
@@ -53,7 +54,7 @@ export class MixedCluster {
 
   /** Starts the cluster without any replica. */
   static async start(program: string): Promise<MixedCluster> {
-    const programs = { old: await buildEarlierProgram(RELEASED), new: program };
+    const programs = { old: await buildEarlierProgram(RELEASES['0.1.0+1']), new: program };
     const api = await startKubeApiserver();
     try {
       await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });

@@ -39,7 +39,8 @@ function collectImports(file: string, found = new Set<string>()): ReadonlySet<st
   const imports = readText(file).matchAll(/^(?:import|export) (?!type )[^;]*?'(\.[^']+\.ts)'/gm);
   for (const [, path = ''] of imports) {
     const target = relative(ROOT, resolve(ROOT, dirname(file), path));
-    if (target.startsWith('test/')) collectImports(target, found);
+    // Unit tests only list the scenarios of test/cluster, and run none.
+    if (target.startsWith('test/') && !target.includes('/scenarios/')) collectImports(target, found);
   }
   return found;
 }

@@ -1,11 +1,10 @@
 // A restore is interrupted, and then finished or undone, also by a later release.
-import assert from 'node:assert/strict';
-import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { isTerminating } from '../../driver/pods.ts';
-import { attempt, ROOT, run } from '../../driver/programs.ts';
 import { getScope } from '../../driver/scope.ts';
 import { waitUntil } from '../../driver/wait.ts';
+import { buildEarlierCheckout } from '../../../harness/programs/earlier-program.ts';
+import { RELEASES } from '../../../harness/programs/releases.ts';
 import { runInSidecar } from '../damage.ts';
 import { deletePodBefore, failAt, interruptAfter, type Fault } from '../faults.ts';
 import { install } from '../install.ts';
@@ -13,13 +12,6 @@ import { checkKeys, writeKeys } from '../keys.ts';
 import { awaitObjects, describeObjects } from '../objects.ts';
 import { DONE, forceFrom, forceSnapshot, Restore, UNCHANGED, UNDO, UNFINISHED } from '../restore.ts';
 import type { Scenario } from '../scenario.ts';
-
-/** 0.3.1, the last release whose restore was a shell script. */
-const LAST_IN_SHELL = '588dd2cc';
-/** 0.4.0, the last release that moved all data through the user's machine. */
-const FIRST_IN_TYPESCRIPT = '8cc8f944';
-/** 0.5.0, the last release whose restore read start scripts in its own way. */
-const LAST_WITH_OWN_READER = 'a1b2a064';
 
 const FAIL_LAST_SWAP = failAt('*etcd-2*" move "*.before-*');
 const INTERRUPT_STOP = interruptAfter('*"patch pod etcd-1"*');
@@ -58,23 +50,11 @@ export const interrupted: Scenario = {
   },
 };
 
-/** Returns a directory with the files of this commit. */
-async function checkOut(commit: string): Promise<string> {
-  const directory = join(getScope().directory, commit);
-  const archive = `${directory}.tar`;
-  const { exitCode } = await attempt('git', ['archive', `--output=${archive}`, commit]);
-  assert.ok(exitCode === 0, 'this scenario needs the history: git fetch --unshallow');
-  mkdirSync(directory);
-  await run('tar', ['-xf', archive, '-C', directory]);
+/** Returns a directory in which this release is built. */
+async function checkOut(version: keyof typeof RELEASES): Promise<string> {
+  const directory = join(getScope().directory, version);
+  await buildEarlierCheckout(RELEASES[version], directory);
   return directory;
-}
-
-/** The release gets our packages. With another lock file, its script would install packages through the link. */
-async function checkOutWithPackages(commit: string): Promise<string> {
-  const checkout = await checkOut(commit);
-  copyFileSync(join(ROOT, 'package-lock.json'), join(checkout, 'package-lock.json'));
-  symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
-  return checkout;
 }
 
 export const earlier: Scenario = {
@@ -82,7 +62,7 @@ export const earlier: Scenario = {
   summary: 'restores by the script of an earlier release are undone and finished',
   keeps: ['first'],
   async run({ etcd, terminal, restore }) {
-    const release = new Restore(etcd, terminal, await checkOut(LAST_IN_SHELL));
+    const release = new Restore(etcd, terminal, await checkOut('0.3.1'));
     await install(etcd);
     const before = await describeObjects(etcd);
 
@@ -107,7 +87,7 @@ export const previous: Scenario = {
   summary: 'restores by an earlier release in TypeScript are finished and undone',
   keeps: ['first'],
   async run({ etcd, terminal, restore }) {
-    const release = new Restore(etcd, terminal, await checkOutWithPackages(FIRST_IN_TYPESCRIPT));
+    const release = new Restore(etcd, terminal, await checkOut('0.4.0'));
     await install(etcd);
     const before = await describeObjects(etcd);
 
@@ -126,7 +106,7 @@ export const latest: Scenario = {
   summary: 'restores by 0.5.0 are finished and undone, also in a wrong directory',
   keeps: ['first', 'later'],
   async run({ etcd, terminal, restore }) {
-    const release = new Restore(etcd, terminal, await checkOutWithPackages(LAST_WITH_OWN_READER));
+    const release = new Restore(etcd, terminal, await checkOut('0.5.0'));
     // With two candidates, only the markers show which directory a restore has used.
     const script = 'if [ -d /var/lib/etcd/old ]; then export ETCD_DATA_DIR=/var/lib/etcd/old; fi; exec etcd';
     const fault = FAIL_LAST_SWAP;
