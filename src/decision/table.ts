@@ -18,6 +18,12 @@ import * as suspended from './rules/suspended.ts';
 import * as unverifiable from './rules/unverifiable.ts';
 import type { Reason } from './situation.ts';
 
+interface Row {
+  /** The name by which the specification, comments and tests cite the row. */
+  readonly name: string;
+  readonly rules: readonly Rule[];
+}
+
 /**
  * The decision table for pods, whose rows docs/dev/decision.md describes. The first rule that matches wins.
  *
@@ -26,42 +32,46 @@ import type { Reason } from './situation.ts';
  * that deny. Otherwise a leader whose hand-off timed out would count as unverifiable, and the policy `unknown: Allow`
  * would allow deleting its pod.
  */
-const ROWS: readonly (readonly Rule[])[] = [
-  [notGuarded.rule],
-  [alreadyGoing.rule],
-  [suspended.rule, suspended.statefulSetShutdown],
-  [notRunningHere.mirrorOrUnscheduled, notRunningHere.finished],
-  [preconditionStale.rule],
-  [breakGlass.rule],
-  [exemptCaller.rule],
-  [ambiguousGuard.rule],
-  [knownDown.rule, knownDown.garbageCollectionRule, knownDown.lostNodeRule],
-  [notAMember.noSignOfEtcd],
-  [
-    unverifiable.notQueried,
-    unverifiable.lastCopy,
-    unverifiable.onlyVoterHangs,
-    unverifiable.ownCluster,
-    unverifiable.noAgreedMemberList,
-    unverifiable.foreignCluster,
-    unverifiable.leaderUnclear,
-  ],
-  [notAMember.rule],
-  [learner.rule],
-  [quorumAtRisk.onlyVoterWarned],
-  [leaderProtected.leader, leaderProtected.handOffTarget, leaderProtected.namesItselfLeader],
-  [quorumLost.rule],
-  [quorumAtRisk.laggingVotersNeedProof, quorumAtRisk.tooFewVoters, quorumAtRisk.reservationUnused],
-  [unverifiable.obstacle, unverifiable.unproven],
-  [nothingToLose.rule],
-  [quorumAtRisk.tooFewVotersWarned],
-  [spared.rule],
+export const ROWS: readonly Row[] = [
+  { name: 'not-guarded', rules: [notGuarded.rule] },
+  { name: 'terminating', rules: [alreadyGoing.rule] },
+  { name: 'suspended', rules: [suspended.rule, suspended.statefulSetShutdown] },
+  { name: 'not-running', rules: [notRunningHere.mirrorOrUnscheduled, notRunningHere.finished] },
+  { name: 'stale-precondition', rules: [preconditionStale.rule] },
+  { name: 'break-glass', rules: [breakGlass.rule] },
+  { name: 'exempt-caller', rules: [exemptCaller.rule] },
+  { name: 'ambiguous-guard', rules: [ambiguousGuard.rule] },
+  { name: 'known-down', rules: [knownDown.rule, knownDown.garbageCollectionRule, knownDown.lostNodeRule] },
+  { name: 'no-sign-of-etcd', rules: [notAMember.noSignOfEtcd] },
+  {
+    name: 'unverifiable',
+    rules: [
+      unverifiable.notQueried,
+      unverifiable.lastCopy,
+      unverifiable.onlyVoterHangs,
+      unverifiable.ownCluster,
+      unverifiable.noAgreedMemberList,
+      unverifiable.foreignCluster,
+      unverifiable.leaderUnclear,
+    ],
+  },
+  { name: 'not-a-member', rules: [notAMember.rule] },
+  { name: 'learner', rules: [learner.rule] },
+  { name: 'only-voter', rules: [quorumAtRisk.onlyVoterWarned] },
+  { name: 'leader', rules: [leaderProtected.leader, leaderProtected.handOffTarget, leaderProtected.namesItselfLeader] },
+  { name: 'quorum-lost', rules: [quorumLost.rule] },
+  {
+    name: 'quorum-at-risk',
+    rules: [quorumAtRisk.laggingVotersNeedProof, quorumAtRisk.tooFewVoters, quorumAtRisk.reservationUnused],
+  },
+  { name: 'quorum-check', rules: [unverifiable.obstacle, unverifiable.unproven] },
+  { name: 'unhealthy-voter', rules: [nothingToLose.rule] },
+  { name: 'quorum-warning', rules: [quorumAtRisk.tooFewVotersWarned] },
+  { name: 'healthy-follower', rules: [spared.rule] },
 ];
 
-/** All rules in evaluation order, each with its 1-based row number. */
-export const RULES: readonly (Rule & { readonly row: number })[] = ROWS.flatMap((rules, index) =>
-  rules.map((rule) => ({ ...rule, row: index + 1 })),
-);
+/** All rules in evaluation order. */
+export const RULES: readonly Rule[] = ROWS.flatMap(({ rules }) => rules);
 
 /** The message builders for each reason. */
 export const MESSAGES: Readonly<Record<Reason, RuleMessages>> = {

@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { RULES } from '../../src/decision/table.ts';
+import { ROWS, RULES } from '../../src/decision/table.ts';
 import { REASONS } from '../../src/decision/situation.ts';
+import { findCitations, findWrongCitations } from './citations.ts';
 import { parse } from './dsl.ts';
 import { play } from './play.ts';
 
@@ -56,6 +57,24 @@ function getOutcome({ description }: TextCase): string {
   return play(parse(description.replaceAll(/\s*\n\s+/g, ' ')));
 }
 
+/** The rows that gave the case its verdict, or began its leadership transfer. */
+function findDecidingRows(one: TextCase): readonly string[] {
+  const spies = ROWS.flatMap(({ name, rules }) => rules.map((rule) => ({ name, spy: vi.spyOn(rule, 'outcome') })));
+  try {
+    const [, reason] = getOutcome(one).split(/\s/, 2);
+    const deciding = spies.filter(({ spy }) =>
+      spy.mock.results.some(
+        (result) =>
+          result.type === 'return' &&
+          (result.value.kind === 'handOff' || (result.value.kind !== 'prove' && result.value.reason === reason)),
+      ),
+    );
+    return deciding.map(({ name }) => name);
+  } finally {
+    for (const { spy } of spies) spy.mockRestore();
+  }
+}
+
 const decidedBy = new Set<string>();
 
 beforeAll(() => {
@@ -77,6 +96,9 @@ describe.each(FILES)('%s', (file) => {
   }
   test.each(UPDATE ? parseCases(file) : cases)('line $line: $description', (one) => {
     expect(getOutcome(one)).toBe(one.expected);
+  });
+  test('cites the rows that decide its cases', () => {
+    expect(findWrongCitations(cases, findDecidingRows)).toEqual([]);
   });
 });
 
@@ -109,12 +131,12 @@ describe('the cases together', () => {
   });
 
   test('are in the files that docs/dev/decision.md lists for each row', () => {
-    const rows = [...new Set(RULES.map(({ row }) => row))].map((row) => {
-      const files = comments.filter((one) => new RegExp(`Row ${row}\\b`).test(one.comments));
-      expect(files, `files with a comment that names row ${row}`).not.toEqual([]);
+    const rows = ROWS.map(({ name, rules }) => {
+      const files = comments.filter((one) => findCitations(one.comments).some((cited) => cited.name === name));
+      expect(files, `files with a comment that cites ${name}`).not.toEqual([]);
       const names = files.map(({ file }) => file.replace('.txt', '')).join(', ');
-      const ids = RULES.filter((rule) => rule.row === row).map(({ id }) => `\`${id}\``);
-      return `| ${row} | ${ids.join(', ')} | ${names} |\n`;
+      const ids = rules.map(({ id }) => `\`${id}\``);
+      return `| \`${name}\` | ${ids.join(', ')} | ${names} |\n`;
     });
     const text = DOCS.replace(RULE_ROWS, (_, head: string) => head + rows.join(''));
     if (process.env['UPDATE_DOCS']) writeFileSync(PAGE, text);

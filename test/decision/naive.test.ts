@@ -37,7 +37,7 @@ function toCore(decision: Decision): Core {
   }
 }
 
-/** Which member a pod is does not matter before row 9, nor does the order of a proof. */
+/** Which member a pod is does not matter before row `known-down`, nor does the order of a proof. */
 function toComparable(core: Core): Core {
   if (core.kind === 'prove') return { ...core, pods: core.pods.toSorted() };
   const early = 'member' in core && REASONS.indexOf(core.reason) < REASONS.indexOf('KnownDown');

@@ -45,7 +45,7 @@ export function decideNaively(s: Situation): Core {
   const early = decideWithoutEtcd(s);
   if (early !== null) return warnOperator(s, early);
   const [guard] = s.guards;
-  if (guard === undefined) throw new Error('row 1 covers this');
+  if (guard === undefined) throw new Error('row `not-guarded` covers this');
   if (s.answers === null) return warnOperator(s, decideWithoutAnswers(s, guard));
   const world = observe(s, guard, s.answers);
   return combine(listReadings(world).map((id, _, all) => warnOperator(s, judge(world, id, all.length === 1))));
@@ -68,7 +68,10 @@ function isCollector(user: string): boolean {
   return /^system:serviceaccount:kube-system:(namespace-controller|(generic|pod)-garbage-collector)$/.test(user);
 }
 
-/** Row 4 needs etcd for an ended pod; rows 5 to 7 do not, but come after it. */
+/**
+ * Row `not-running` needs etcd for an ended pod. Rows `stale-precondition`, `break-glass` and `exempt-caller` do
+ * not, but come after it.
+ */
 function decideWithoutAnswers(s: Situation, guard: Guard): Core {
   const later = decideWithoutEtcdOrPhase(s);
   const mayHaveEnded = s.target.finished && !guard.membersRunOnNodes && !isVolumeLost(s);
@@ -507,14 +510,14 @@ function wasNeverSeen(s: Situation, guard: Guard, w: World | null): boolean {
   return guard.neverSawQuorum === true && !isSeenNow && !passes;
 }
 
-/** Row 10: no sign of etcd in the pod, nor from any other. */
+/** Row `no-sign-of-etcd`: no sign of etcd in the pod, nor from any other. */
 function judgeNonMember(s: Situation, guard: Guard, w: World | null): Core | null {
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
   const applies = s.target.noSignOfEtcd && !guard.membersRunOnNodes && !isHeard && wasNeverSeen(s, guard, w);
   return applies ? allowWithNewEntry(s, 'NotAMember') : null;
 }
 
-/** Row 11: an only voter that hangs. */
+/** Row `unverifiable`: an only voter that hangs. */
 function judgeHungMember(w: World, id: Reading): Core | null {
   const { s, guard } = w;
   if (w.leader !== null || guard.policy.quorum !== 'Warn' || s.target.data.kind !== 'retained') return null;
@@ -537,7 +540,7 @@ function judgeFounder(w: World): Core | null {
   return conditions.includes(false) ? null : allow(s, 'Unverifiable', null, 'ifPossible');
 }
 
-/** Row 11, and row 16 where it stands for it. */
+/** Row `unverifiable`, and row `quorum-lost` where it stands for it. */
 function judgeUnclear(w: World, id: Reading): Core | null {
   const lost = w.leader === null && w.leaderless;
   if (w.list === null)
@@ -698,7 +701,7 @@ function askLaggards(w: World, after: After): Core | null {
   return lagAlone ? askForProof(w, after) : null;
 }
 
-/** The refusals of row 17. */
+/** The refusals of row `quorum-at-risk`. */
 function mustRefuse(w: World, after: After): boolean {
   const short = after.members.length < after.quorum;
   const refuses = w.guard.policy.quorum === 'Enforce' || isVolumeLost(w.s);

@@ -313,7 +313,7 @@ function needsProof(verdict: Verdict): verdict is Allow {
 }
 
 describe('safety, checked against the raw answers', () => {
-  test('a deletion allowed by row 19 or 21 leaves a quorum that has proven itself', () => {
+  test('a deletion allowed by row `unhealthy-voter` or `healthy-follower` leaves a quorum that has proven itself', () => {
     assertAlways((scene) => {
       const { verdict, at } = conclude(scene);
       if (!needsProof(verdict)) return;
@@ -332,7 +332,7 @@ describe('safety, checked against the raw answers', () => {
     });
   });
 
-  test('rows 12 to 21 never allow deleting the leader, except in a dry run or as a sole voter under Warn', () => {
+  test('no row after row `unverifiable` allows deleting the leader, except in a dry run or as a sole voter under Warn', () => {
     assertAlways((scene) => {
       const { verdict, at } = conclude(scene);
       const rows = ['NotAMember', 'Learner', 'NothingToLose', 'QuorumAtRisk', 'Spared'];

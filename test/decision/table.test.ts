@@ -1,24 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { RULES } from '../../src/decision/table.ts';
+import { ROWS, RULES } from '../../src/decision/table.ts';
 import { REASONS } from '../../src/decision/situation.ts';
 
 const DOCS = readFileSync(new URL('../../docs/dev/decision.md', import.meta.url), 'utf8');
 const POD_TABLE = DOCS.slice(DOCS.indexOf('## The table'), DOCS.indexOf('## StatefulSets'));
 
-/** The rows of a Markdown table whose first column counts up: number and reason. */
-function parseRows(markdown: string): readonly (readonly [number, string])[] {
-  return [...markdown.matchAll(/^\| *(\d+) *\| *`?(\w+)`? *\|/gm)].map(([, row, reason = '']) => [Number(row), reason]);
-}
-
-test('docs/dev/decision.md lists the rules in the order in which they are evaluated', () => {
-  const rows = new Map(RULES.map(({ row, reason }) => [`${row} ${reason}`, [row, reason]]));
-  expect(parseRows(POD_TABLE)).toEqual([...rows.values()]);
-});
-
-test('rows count up by one, each with one reason', () => {
-  const rows = parseRows(POD_TABLE).map(([row]) => row);
-  expect(rows).toEqual(rows.map((_, i) => i + 1));
+test('docs/dev/decision.md lists the rows in the order in which they are evaluated, each with its one reason', () => {
+  const listed = [...POD_TABLE.matchAll(/^\| `(.+?)` \| (\w+) \|/gm)].map(([, name, reason]) => [name, reason]);
+  expect(listed).toEqual(ROWS.map(({ name, rules }) => [name, ...new Set(rules.map(({ reason }) => reason))]));
 });
 
 test.each(REASONS)('%s has a file for its rules', (reason) => {

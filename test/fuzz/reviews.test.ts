@@ -176,7 +176,10 @@ function predictForDelete(request: Json | undefined): (Expected & { status: 200 
   return isGuarded(namespace, name) && namespace === 'default' ? 'be refused' : 'be answered';
 }
 
-/** Rows 2 to 6 of the table, from the pod alone; etcd-0 and etcd-1 answer, so row 5 needs more than a phase. */
+/**
+ * Rows `terminating`, `not-running`, `stale-precondition` and `break-glass`, from the pod alone. etcd-0 and etcd-1
+ * answer, so row `not-running` needs more than a phase.
+ */
 function isExempt(request: Json | undefined, metadata: Json | undefined): boolean {
   const notes = getAt(metadata, 'annotations');
   const spec = getAt(request, 'oldObject', 'spec');

@@ -94,6 +94,8 @@ export interface ClaimDecision {
 }
 
 interface Row {
+  /** The name by which the specification, comments and tests cite the row. */
+  readonly name: string;
   readonly reason: ClaimReason;
   /** The condition in words, as docs/dev/decision.md prints it. "It" is the claim. */
   readonly when: string;
@@ -116,18 +118,21 @@ const QUERY_STEP: QueryStep = { kind: 'ask' };
  */
 export const ROWS: readonly Row[] = [
   {
+    name: 'pvc-not-guarded',
     reason: 'NotGuarded',
     when: 'no pod that an EtcdGuard selects keeps its data on it',
     kind: 'allow',
     applies: ({ situation: { guards } }) => guards.length === 0,
   },
   {
+    name: 'pvc-terminating',
     reason: 'AlreadyGoing',
     when: 'it is being deleted already, or another PVC of the same member is',
     kind: 'allow',
     applies: ({ situation: { claim } }) => claim.terminating || claim.dataAlreadyLost,
   },
   {
+    name: 'pvc-not-in-use',
     reason: 'NotRunningHere',
     when: 'it has never had a volume; or it has lost its volume, and no pod of it is Ready or answers; or its etcd cluster is shut down, no operator might still need it, and it is not protected (with a warning)',
     kind: 'allow',
@@ -135,30 +140,35 @@ export const ROWS: readonly Row[] = [
       evaluation.situation.claim.hasNoVolume || isFreedByShutdown(evaluation.situation) || isLostAndIdle(evaluation),
   },
   {
+    name: 'pvc-suspended',
     reason: 'Suspended',
     when: 'each EtcdGuard of its pods has `spec.suspend: true`, and it is not protected',
     kind: 'allow',
     applies: ({ situation }) => isSuspended(situation),
   },
   {
+    name: 'pvc-break-glass',
     reason: 'BreakGlass',
     when: 'a person annotated the PVC itself with a reason, and the annotation has not expired',
     kind: 'allow',
     applies: ({ situation: { claim, nowMs } }) => isBreakGlassActive(claim.breakGlass, nowMs),
   },
   {
+    name: 'pvc-exempt-caller',
     reason: 'ExemptCaller',
     when: 'each EtcdGuard of its pods names the caller in `policy.exempt`',
     kind: 'allow',
     applies: ({ situation: { request, guards } }) => isExempt(request.user, guards),
   },
   {
+    name: 'pvc-ambiguous-guard',
     reason: 'AmbiguousGuard',
     when: 'more than one EtcdGuard selects its pods',
     kind: 'deny',
     applies: ({ situation: { guards } }) => guards.length > 1,
   },
   {
+    name: 'pvc-no-sign-of-etcd',
     reason: 'NotAMember',
     when: 'its pods show no sign of etcd, no pod of its EtcdGuard answers, that EtcdGuard has never seen a quorum, and it is not protected',
     kind: 'allow',
@@ -167,6 +177,7 @@ export const ROWS: readonly Row[] = [
       evaluation.situation.claim.noSignOfEtcd && areAllSilent(evaluation) && hasNeverSeenQuorum(evaluation),
   },
   {
+    name: 'pvc-quorum-never-seen',
     reason: 'Unverifiable',
     when: 'the policy is `unknown: AllowUntilSeen`, no quorum of this cluster has ever answered, etcd is not known to be leaderless, and it is not protected',
     kind: 'allow',
@@ -175,36 +186,42 @@ export const ROWS: readonly Row[] = [
       evaluation.situation.guards[0]?.policy.unknown === 'AllowUntilSeen' && hasNeverSeenQuorum(evaluation),
   },
   {
+    name: 'pvc-unverifiable',
     reason: 'Unverifiable',
     when: 'etcd can’t be evaluated: time ran out, its members don’t agree on a member list, or no quorum names a leader. Or the PVC may hold the [last good copy](#the-last-good-copy)',
     kind: 'deny',
     applies: (evaluation) => evaluation.lastCopyRisk !== null || isUnverifiable(evaluation),
   },
   {
+    name: 'pvc-not-a-member',
     reason: 'NotAMember',
     when: 'its member is not in the member list, as after `etcdctl member remove`, or runs on another volume',
     kind: 'allow',
     applies: ({ view, members }) => view?.memberListState === 'agreed' && members.length === 0,
   },
   {
+    name: 'pvc-learner',
     reason: 'Learner',
     when: 'its member has no vote',
     kind: 'allow',
     applies: ({ view, members }) => view?.memberListState === 'agreed' && members.every(({ learner }) => learner),
   },
   {
+    name: 'pvc-quorum-lost',
     reason: 'QuorumLost',
     when: 'voters answer, but none reports a leader: the PVC may hold the last copy',
     kind: 'deny',
     applies: ({ view }) => view?.leader.kind === 'leaderless',
   },
   {
+    name: 'pvc-quorum-at-risk',
     reason: 'QuorumAtRisk',
     when: 'fewer healthy voters than the quorum would keep their data',
     kind: 'deny',
     applies: hasTooFewVoters,
   },
   {
+    name: 'pvc-in-use',
     reason: 'DataInUse',
     when: 'its member leads, or answers and follows, or its pod is Ready: the member has to leave the member list first',
     kind: 'deny',
@@ -213,6 +230,7 @@ export const ROWS: readonly Row[] = [
       evaluation.members.some((member) => !member.learner && isServing(member, evaluation.view)),
   },
   {
+    name: 'pvc-quorum-check',
     reason: 'Unverifiable',
     when: 'the quorum check has not shown that the other voters have all of the data, or no reservation can be written',
     kind: 'deny',
@@ -224,6 +242,7 @@ export const ROWS: readonly Row[] = [
     },
   },
   {
+    name: 'pvc-unhealthy-voter',
     reason: 'NothingToLose',
     when: 'its member is an unhealthy voter, and a quorum of the other voters has all of its data',
     kind: 'allow',

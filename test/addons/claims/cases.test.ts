@@ -1,15 +1,16 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { decideClaim, ROWS, type ClaimSituation } from '../../../src/addons/claims/table.ts';
 import { formatVerdict } from '../../../src/addons/claims/messages.ts';
 import { getDenialCause } from '../../../src/text/denial.ts';
+import { findWrongCitations } from '../../decision/citations.ts';
 import { buildCluster, type Cluster } from '../../decision/described-cluster.ts';
 import { parse, type Description } from '../../decision/dsl.ts';
 import { PROMISE } from '../../harness/guard/promises.ts';
 
 const CASES = new URL('cases.txt', import.meta.url);
 const PAGE = new URL('../../../docs/dev/decision.md', import.meta.url);
-const TABLE = /(^## PVCs\n[^|]*\| # \| reason \| .*\n\|[-|]+\|\n)(?:\|.*\n)*/m;
+const TABLE = /(^## PVCs\n[^|]*\| row \| reason \| .*\n\|[-|]+\|\n)(?:\|.*\n)*/m;
 
 function buildSituation(cluster: Cluster, parsed: Description): ClaimSituation {
   const { target, ...rest } = cluster.situation;
@@ -75,6 +76,27 @@ test('decides each PVC deletion in cases.txt as the case expects', () => {
   expect(decided).toBe(readFileSync(CASES, 'utf8'));
 });
 
+/** The row that gave the case its verdict. There is none if protection or the operator changed the row's reason. */
+function findDecidingRows({ description }: { readonly description: string }): readonly string[] {
+  const spies = ROWS.map((row) => ({ row, spy: vi.spyOn(row, 'applies') }));
+  try {
+    const [kind, reason] = getOutcome(description).split(/\s/, 2);
+    const matched = spies.filter(({ spy }) => spy.mock.results.some(({ value }) => value === true));
+    return matched.filter(({ row }) => row.kind === kind && row.reason === reason).map(({ row }) => row.name);
+  } finally {
+    for (const { spy } of spies) spy.mockRestore();
+  }
+}
+
+test('cases.txt cites the rows that decide its cases', () => {
+  const paragraphs = readFileSync(CASES, 'utf8').split(/\n\n+/);
+  const cases = paragraphs.map((paragraph) => ({
+    comment: paragraph.match(/^#.*/gm)?.join('\n') ?? '',
+    description: paragraph.match(/^delete .*/m)?.[0] ?? '',
+  }));
+  expect(findWrongCitations(cases, findDecidingRows)).toEqual([]);
+});
+
 test('in audit mode each case has the same verdict, and promises nothing', () => {
   const descriptions = readFileSync(CASES, 'utf8').match(/^delete .*/gm) ?? [];
   expect(descriptions.filter((description) => PROMISE.test(getOutcome(description))).length).toBeGreaterThan(5);
@@ -86,7 +108,7 @@ test('in audit mode each case has the same verdict, and promises nothing', () =>
 });
 
 test('docs/dev/decision.md lists the rows of the PVC decision table', () => {
-  const rows = ROWS.map(({ reason, when, kind }, at) => `| ${at + 1} | ${reason} | ${when} | ${kind} |\n`);
+  const rows = ROWS.map(({ name, reason, when, kind }) => `| \`${name}\` | ${reason} | ${when} | ${kind} |\n`);
   const page = readFileSync(PAGE, 'utf8');
   const text = page.replace(TABLE, (_, head: string) => head + rows.join(''));
   if (process.env['UPDATE_DOCS']) writeFileSync(PAGE, text);

@@ -41,7 +41,10 @@ export function decideClaimNaively(s: ClaimSituation): Core {
 
 const COLLECTOR = /^system:(serviceaccount:kube-system:generic-garbage-collector|kube-controller-manager)$/;
 
-/** "Protected PVCs": only rows 1, 5 and 6 and a deletion that has begun come before the garbage collector's refusal. */
+/**
+ * "Protected PVCs": only rows `pvc-not-guarded`, `pvc-break-glass` and `pvc-exempt-caller` and a deletion that has begun
+ * come before the garbage collector's refusal.
+ */
 function isCollectedTooEarly(s: ClaimSituation): boolean {
   const { protectedBy, memberRemoved, terminating } = s.claim;
   if (!protectedBy || memberRemoved || terminating || !COLLECTOR.test(s.request.user.name)) return false;
@@ -87,7 +90,7 @@ function isWatched({ claim, guards }: ClaimSituation): boolean {
   return claim.protectedBy !== undefined || guards.some(({ suspended }) => !suspended);
 }
 
-/** Row 3, for a claim in phase Lost. */
+/** Row `pvc-not-in-use`, for a claim in phase Lost. */
 function judgeLost(s: ClaimSituation): Core | null {
   if (!s.claim.isVolumeLost || isServing(s)) return null;
   if (s.claim.unused) return allow('NotRunningHere');
@@ -173,7 +176,7 @@ function hasPassingObstacle({ obstacle }: ClaimSituation): boolean {
   return ['OutOfTime', 'LedgerUnavailable', 'ReadFailed'].includes(obstacle?.kind ?? '');
 }
 
-/** Rows 8 and 9, where no quorum is seen now. */
+/** Rows `pvc-no-sign-of-etcd` and `pvc-quorum-never-seen`, where no quorum is seen now. */
 function judgeUnseen(s: ClaimSituation, { neverSawQuorum, policy }: Guard): Core | null {
   if (neverSawQuorum !== true || hasPassingObstacle(s) || s.claim.protectedBy) return null;
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
