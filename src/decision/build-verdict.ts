@@ -1,5 +1,5 @@
 import { toSingleLine } from '../text/sanitize.ts';
-import { hasNeverSeenQuorum, hasStaleReservation, losesVolume, type RuleContext } from './rule-context.ts';
+import { hasNeverSeenQuorum, hasStaleReservation, losesVolume, type MessageContext } from './rule-context.ts';
 import { formatOperatorWarning, isAllowedAsOperator } from './operator.ts';
 import { allow, type AllowOutcome, type RuleResult } from './rules/rule.ts';
 import { MESSAGES } from './table.ts';
@@ -16,7 +16,7 @@ import {
 import { formatRepairLink } from './messages/repair-page.ts';
 
 /** Builds the verdict for a rule's result by adding the message and warnings. */
-export function buildVerdict(context: RuleContext, outcome: RuleResult): Verdict {
+export function buildVerdict(context: MessageContext, outcome: RuleResult): Verdict {
   if (outcome.kind === 'allow') return buildAllowVerdict(context, outcome);
   const message = MESSAGES[outcome.reason].message(context);
   if (isAllowedAsOperator(context.situation)) return buildOperatorVerdict(context, message);
@@ -24,7 +24,7 @@ export function buildVerdict(context: RuleContext, outcome: RuleResult): Verdict
 }
 
 /** Overrides a denial because the caller is etcd's operator. The reservation makes other deletions wait. */
-function buildOperatorVerdict(context: RuleContext, denial: string): Allow {
+function buildOperatorVerdict(context: MessageContext, denial: string): Allow {
   const message = formatOperatorWarning(denial);
   return {
     ...buildAllowVerdict(context, allow('ExemptCaller', { reserve: 'ifPossible' })),
@@ -33,7 +33,7 @@ function buildOperatorVerdict(context: RuleContext, denial: string): Allow {
   };
 }
 
-function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
+function buildAllowVerdict(context: MessageContext, outcome: AllowOutcome): Allow {
   const { reason, reserve } = outcome;
   const { message, allowedByPolicyMessage } = MESSAGES[reason];
   const formatMessage = allowedByPolicyMessage ?? message;
@@ -52,7 +52,7 @@ function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   };
 }
 
-function buildAllowWarnings(context: RuleContext, { reason, reserve, successor }: AllowOutcome): readonly string[] {
+function buildAllowWarnings(context: MessageContext, { reason, reserve, successor }: AllowOutcome): readonly string[] {
   const { data } = context.situation.target;
   const warnings = [
     ...(MESSAGES[reason].warnings?.(context) ?? []),
@@ -73,7 +73,7 @@ function buildAllowWarnings(context: RuleContext, { reason, reserve, successor }
   return warnings.map(toSingleLine).filter((text) => text !== '');
 }
 
-function describeTransfer(context: RuleContext, successor: string): string {
+function describeTransfer(context: MessageContext, successor: string): string {
   const transfer = `of ${formatClusterName(context)} would be moved from ${getTargetName(context)} to ${successor} first`;
   return context.situation.isAuditMode
     ? `Audit mode transfers no leadership. When enforcing, leadership ${transfer}.`
@@ -81,7 +81,7 @@ function describeTransfer(context: RuleContext, successor: string): string {
 }
 
 /** Returns the warning about a CORRUPT alarm, or an empty string if there is none. */
-function describeCorruptAlarm(context: RuleContext): string {
+function describeCorruptAlarm(context: MessageContext): string {
   const { corrupt = [], hasCorruptAlarmWithoutMember = false } = context.view ?? {};
   if (corrupt.length === 0 && !hasCorruptAlarmWithoutMember) return '';
   const whose = corrupt.length === 0 ? 'that names no member' : `(member ${formatNames(corrupt)})`;
@@ -89,7 +89,7 @@ function describeCorruptAlarm(context: RuleContext): string {
 }
 
 /** Returns the warnings about the cluster that both allows and denials carry. */
-function buildClusterWarnings(context: RuleContext): readonly string[] {
+function buildClusterWarnings(context: MessageContext): readonly string[] {
   if (context.view === null) return [];
   const warnings: string[] = [];
   // The decision is about the member that answers, so a wrong address would protect the wrong pod.
@@ -114,7 +114,7 @@ function buildClusterWarnings(context: RuleContext): readonly string[] {
  * Returns the name of the member that answers at the target pod's address, if that name belongs to
  * another guarded pod. Otherwise returns null.
  */
-function findMismatchedMemberName({ answer, situation }: RuleContext): string | null {
+function findMismatchedMemberName({ answer, situation }: MessageContext): string | null {
   if (answer?.kind !== 'status') return null;
   const name = answer.memberList?.find(({ id }) => id === answer.id)?.name;
   if (name === undefined || name === situation.target.name) return null;

@@ -1,4 +1,4 @@
-import type { Caller, Guard, Operation, Policy } from './situation.ts';
+import type { Caller, GuardForRules, Operation, Policy } from './situation.ts';
 
 const GROUP_PREFIX = 'group:';
 
@@ -8,7 +8,7 @@ function matchesCaller(entry: string, { name, groups }: Caller): boolean {
 }
 
 /** True if every guard lists the caller in `policy.exempt`. */
-export function isExempt(caller: Caller, guards: readonly Guard[]): boolean {
+export function isExempt(caller: Caller, guards: readonly GuardForRules[]): boolean {
   return guards.every(({ policy: { exempt = [] } }) => exempt.some((entry) => matchesCaller(entry, caller)));
 }
 

@@ -1,6 +1,15 @@
 import { identifyPods, type Identities } from './identity.ts';
 import type { MemberId } from './member-id.ts';
-import type { Answer, Guard, ListedMember, PodFacts, Reservation, Situation, StatusAnswer } from './situation.ts';
+import type {
+  Answer,
+  AnswerForRules,
+  GuardForRules,
+  ListedMember,
+  PodForRules,
+  ReservationForRules,
+  SituationForRules,
+  StatusAnswer,
+} from './situation.ts';
 import { NO_ANSWER, type HealthProblem } from './cause.ts';
 
 /** A member's health. Only `Healthy` members count towards the quorum. */
@@ -59,13 +68,11 @@ export function isLeader(view: Pick<ClusterView, 'leader'> | null | undefined, i
 export type MemberListState = 'agreed' | 'no-quorum' | 'conflicting';
 
 /** The state of an etcd cluster, derived from its members' answers. */
-export interface ClusterView {
+export interface ViewForRules {
   /** Whether the voters agree on a member list. Unless they do, `members` is empty and the counts are 0. */
   readonly memberListState: MemberListState;
   readonly clusterId: string | null;
   readonly leader: LeaderView;
-  /** The highest term that any voter reported, or null if none answered. For display only. */
-  readonly term: bigint | null;
   readonly members: readonly MemberView[];
   readonly voters: number;
   readonly quorum: number;
@@ -88,6 +95,12 @@ export interface ClusterView {
   candidateMemberIds(pod: string): readonly (MemberId | null)[];
 }
 
+/** A view with the facts that only messages use. */
+export interface ClusterView extends ViewForRules {
+  /** The highest term that any voter reported, or null if none answered. */
+  readonly term: bigint | null;
+}
+
 /**
  * Returns the quorum size: more than half of the voters in the member list. The member whose pod is to be
  * deleted is counted too, because a member remains a voter after its pod is deleted.
@@ -97,18 +110,18 @@ export function getQuorumSize(voters: number): number {
 }
 
 /** True if a quorum of voters agrees on the member list and on the leader. */
-export function hasQuorum({ memberListState, leader }: ClusterView): boolean {
+export function hasQuorum({ memberListState, leader }: ViewForRules): boolean {
   return memberListState === 'agreed' && leader.kind === 'confirmed';
 }
 
 /** True if the member that gave this answer lists only itself, and leads. */
-export function isClusterOfOne(answer: Answer | null | undefined): boolean {
+export function isClusterOfOne(answer: AnswerForRules | null | undefined): boolean {
   if (answer?.kind !== 'status' || answer.leader !== answer.id) return false;
   return answer.memberList !== null && toListKey(answer.memberList) === answer.id;
 }
 
 /** Returns the kinds of alarm that are active. Each makes etcd refuse writes. */
-export function listAlarms(view: ClusterView): readonly ('NOSPACE' | 'CORRUPT')[] {
+export function listAlarms(view: ViewForRules): readonly ('NOSPACE' | 'CORRUPT')[] {
   return [
     ...(view.noSpace.length > 0 ? ['NOSPACE' as const] : []),
     ...(view.corrupt.length > 0 || view.hasCorruptAlarmWithoutMember ? ['CORRUPT' as const] : []),
@@ -119,7 +132,7 @@ export function listAlarms(view: ClusterView): readonly ('NOSPACE' | 'CORRUPT')[
  * True if the target answers as a listed member and all other members answer too, so pods that were not read can't
  * change the view. Matching a member to a silent pod is not enough: the member might really run in an unread pod.
  */
-export function allMembersAnswer({ members }: ClusterView, target: Answer | undefined): boolean {
+export function allMembersAnswer({ members }: ViewForRules, target: AnswerForRules | undefined): boolean {
   const isListed = target?.kind === 'status' && members.some(({ id }) => id === target.id);
   return isListed && members.every(({ lag }) => lag !== null);
 }
@@ -136,7 +149,7 @@ export interface RemainingVoters {
 
 /** Returns the voters that remain without the given members. Reviews, status and commands all count with this. */
 export function findRemainingVoters(
-  view: ClusterView | null,
+  view: ViewForRules | null,
   removedIds: readonly (MemberId | null)[] = [],
 ): RemainingVoters {
   const working = (view?.members ?? []).filter(
@@ -152,7 +165,7 @@ export function findRemainingVoters(
 }
 
 /** Returns how many of the remaining voters exceed the quorum of expected voters, or 0 without a confirmed leader. */
-export function countAllowedDisruptions(view: ClusterView): number {
+export function countAllowedDisruptions(view: ViewForRules): number {
   if (view.leader.kind !== 'confirmed') return 0;
   return Math.max(0, findRemainingVoters(view).healthy.length - getQuorumSize(view.expectedVoters));
 }
@@ -162,15 +175,15 @@ export function countAllowedDisruptions(view: ClusterView): number {
  * of the expected voters. Otherwise etcd's actual quorum is enough, so that a cluster that has lost voters can still be
  * repaired.
  */
-export function countVotersToKeep(view: ClusterView, target: MemberView | null): number {
+export function countVotersToKeep(view: ViewForRules, target: MemberView | null): number {
   return target?.health === 'Healthy' ? getQuorumSize(view.expectedVoters) : view.quorum;
 }
 
 /** A cluster's state in Kubernetes: its guard, pods and reservations. */
 export interface ClusterState {
-  readonly guard: Guard;
-  readonly pods: readonly PodFacts[];
-  readonly reservations: readonly Reservation[];
+  readonly guard: GuardForRules;
+  readonly pods: readonly PodForRules[];
+  readonly reservations: readonly ReservationForRules[];
 }
 
 /** A Status answer and the pod that it came from. */
@@ -190,7 +203,7 @@ interface AgreedList {
 export function buildClusterView(
   cluster: ClusterState,
   answers: ReadonlyMap<string, Answer>,
-  proof: Situation['proof'] = null,
+  proof: SituationForRules['proof'] = null,
 ): ClusterView {
   const statuses = cluster.pods.flatMap(({ name }) => {
     const answer = answers.get(name);
@@ -319,8 +332,8 @@ function findMax(values: readonly bigint[]): bigint | null {
 
 /** The inputs for determining each member's health. */
 interface HealthContext extends ClusterState {
-  readonly answers: ReadonlyMap<string, Answer>;
-  readonly proof: Situation['proof'];
+  readonly answers: ReadonlyMap<string, AnswerForRules>;
+  readonly proof: SituationForRules['proof'];
   readonly list: AgreedList;
   /** The confirmed leader, or null if there is none. */
   readonly leader: MemberId | null;

@@ -1,4 +1,4 @@
-import type { RuleContext } from './rule-context.ts';
+import type { MessageContext } from './rule-context.ts';
 import { buildClusterView, findRemainingVoters, type ClusterView } from './cluster-view.ts';
 import { withProtectedClaimsKept } from './lost-node.ts';
 import { wouldHandOff } from './rules/leader-protected.ts';
@@ -66,7 +66,7 @@ function hasSameInputs(a: ViewInputs, b: ViewInputs): boolean {
   );
 }
 
-function buildRuleContexts(situation: Situation): readonly RuleContext[] {
+function buildRuleContexts(situation: Situation): readonly MessageContext[] {
   const view = getViewForTarget(situation);
   const { answers, target } = situation;
   const candidateIds = view?.candidateMemberIds(target.name) ?? [];
@@ -90,7 +90,7 @@ function buildRuleContexts(situation: Situation): readonly RuleContext[] {
   });
 }
 
-function evaluateRules(context: RuleContext): Decision {
+function evaluateRules(context: MessageContext): Decision {
   for (const rule of RULES) {
     const applies = rule.applies(context);
     if (applies === false) continue;

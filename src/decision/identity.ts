@@ -1,5 +1,5 @@
 import type { MemberId } from './member-id.ts';
-import type { Answer, ListedMember, PodFacts } from './situation.ts';
+import type { AnswerForRules, ListedMember, PodForRules } from './situation.ts';
 
 /** Maps pods to members and back. */
 export interface Identities {
@@ -26,8 +26,8 @@ interface PodIdentity {
  */
 export function identifyPods(
   memberList: readonly ListedMember[],
-  pods: readonly PodFacts[],
-  answers: ReadonlyMap<string, Answer>,
+  pods: readonly PodForRules[],
+  answers: ReadonlyMap<string, AnswerForRules>,
   clusterId: string,
 ): Identities {
   const identities = new Map(
@@ -55,9 +55,9 @@ export function identifyPods(
 
 /** Returns the members that match a silent pod by URL or by name. */
 function matchSilentPod(
-  pod: PodFacts,
+  pod: PodForRules,
   memberList: readonly ListedMember[],
-  pods: readonly PodFacts[],
+  pods: readonly PodForRules[],
 ): readonly MemberId[] {
   const byUrl = matchByUrl(pod, memberList, pods);
   const byName = memberList.filter(({ name }) => name === pod.name);
@@ -69,9 +69,9 @@ function matchSilentPod(
  * other member, and the member matches no other pod.
  */
 function matchByUrl(
-  pod: PodFacts,
+  pod: PodForRules,
   memberList: readonly ListedMember[],
-  pods: readonly PodFacts[],
+  pods: readonly PodForRules[],
 ): readonly ListedMember[] {
   const { address } = pod;
   const exact = memberList.filter(({ clientAddresses }) => address !== null && clientAddresses.includes(address));
@@ -82,7 +82,7 @@ function matchByUrl(
   return pods.filter((other) => sharesHost(other, first)).length > 1 ? [] : byHost;
 }
 
-function sharesHost(pod: PodFacts, member: ListedMember): boolean {
+function sharesHost(pod: PodForRules, member: ListedMember): boolean {
   return pod.hosts.some((host) => member.hosts.some((listed) => matchesHost(listed, host)));
 }
 

@@ -1,6 +1,6 @@
 import type { Advice } from '../text/denial.ts';
-import { isLeader, type ClusterView } from './cluster-view.ts';
-import type { Answer, DataRecord, Evidence, Guard, StatusAnswer } from './situation.ts';
+import { isLeader, type ViewForRules } from './cluster-view.ts';
+import type { AnswerForRules, DataRecord, SituationForRules, Guard, StatusForRules } from './situation.ts';
 import { formatSuspendCommand } from './messages/guard-command.ts';
 import { formatRepairLink } from './messages/repair-page.ts';
 
@@ -26,9 +26,9 @@ export interface LastCopyRisk {
  */
 export function findNewerData(
   volume: Volume,
-  view: ClusterView,
-  answers: ReadonlyMap<string, Answer>,
-  proof: Evidence['proof'] = null,
+  view: ViewForRules,
+  answers: ReadonlyMap<string, AnswerForRules>,
+  proof: SituationForRules['proof'] = null,
 ): LastCopyRisk | null {
   // Require only an agreed member list, not a confirmed leader. Otherwise a deletion that is normally denied would be
   // allowed during an election.
@@ -48,10 +48,10 @@ export function findNewerData(
 }
 
 function compareWithVoters(
-  record: DataRecord | StatusAnswer,
+  record: DataRecord | StatusForRules,
   volume: Volume,
-  view: ClusterView,
-  answers: ReadonlyMap<string, Answer>,
+  view: ViewForRules,
+  answers: ReadonlyMap<string, AnswerForRules>,
 ): LastCopyRisk | null {
   if (record.clusterId !== view.clusterId) {
     const cause = `its data is of cluster id ${record.clusterId}, and the members that answer have ${view.clusterId}`;
@@ -76,7 +76,7 @@ function compareIndexes(own: bigint, others: bigint | null): LastCopyRisk | null
  * Returns the leader's raft index after it has served a linearizable read, or null if it has served none. No member of
  * the same history can have reported a higher index before that read.
  */
-export function findLeaderIndexAfterRead(view: ClusterView, proof: Evidence['proof']): bigint | null {
+export function findLeaderIndexAfterRead(view: ViewForRules, proof: SituationForRules['proof']): bigint | null {
   for (const { served, statusAfterRead: status } of proof?.values() ?? []) {
     if (served && status?.clusterId === view.clusterId && isLeader(view, status.id)) return status.raftIndex;
   }
@@ -84,7 +84,7 @@ export function findLeaderIndexAfterRead(view: ClusterView, proof: Evidence['pro
 }
 
 /** True if the member belongs to the agreed cluster, and follows the confirmed leader if there is one. */
-function followsAgreedCluster({ clusterId, leader }: StatusAnswer, view: ClusterView): boolean {
+function followsAgreedCluster({ clusterId, leader }: StatusForRules, view: ViewForRules): boolean {
   return clusterId === view.clusterId && (view.leader.kind !== 'confirmed' || isLeader(view, leader));
 }
 

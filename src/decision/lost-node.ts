@@ -1,5 +1,5 @@
 import { takesDataFromLostNode, type RuleContext } from './rule-context.ts';
-import type { PodFacts, Situation } from './situation.ts';
+import type { PodFacts, PodForRules, Situation } from './situation.ts';
 import type { ProofStep } from './verdict.ts';
 
 /** Why the pod of a silent member has to stay, although its node is lost. */
@@ -56,13 +56,13 @@ export function buildStallCheck(context: RuleContext): ProofStep | null {
   return context.view?.leader.kind === 'confirmed' ? null : { kind: 'prove', pods };
 }
 
-function listPodsNamingLeader({ situation: { pods, answers } }: RuleContext): readonly PodFacts[] {
+function listPodsNamingLeader({ situation: { pods, answers } }: RuleContext): readonly PodForRules[] {
   return pods.filter(({ name }) => {
     const answer = answers?.get(name);
     return answer?.kind === 'status' && answer.leader !== null;
   });
 }
 
-function isStalled({ name }: PodFacts, { view, situation }: RuleContext): boolean {
+function isStalled({ name }: PodForRules, { view, situation }: RuleContext): boolean {
   return view?.leader.kind !== 'confirmed' && situation.proof?.get(name)?.served === false;
 }

@@ -1,5 +1,5 @@
 import { GARBAGE_COLLECTOR, isThirdPartyAccount } from './callers.ts';
-import type { Caller, Guard, OperatorCheck } from './situation.ts';
+import type { Caller, GuardForRules, OperatorCheck } from './situation.ts';
 
 /*
  * An etcd operator might be shutting etcd down on purpose, but the operator's requests don't show that intent. So with
@@ -8,7 +8,7 @@ import type { Caller, Guard, OperatorCheck } from './situation.ts';
 
 interface OperatorFacts {
   readonly request: { readonly user: Caller };
-  readonly guards: readonly Guard[];
+  readonly guards: readonly GuardForRules[];
   readonly operatorCheck?: OperatorCheck;
 }
 

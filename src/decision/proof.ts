@@ -1,6 +1,6 @@
-import { isLeader, type ClusterView, type MemberView } from './cluster-view.ts';
+import { isLeader, type ViewForRules, type MemberView } from './cluster-view.ts';
 import { hasTooFewVoters, countRequiredVoters, type RuleContext } from './rule-context.ts';
-import type { ProofAnswer } from './situation.ts';
+import type { ProofAnswerForRules } from './situation.ts';
 import type { ProofStep } from './verdict.ts';
 import { NO_ANSWER, type Cause } from './cause.ts';
 
@@ -74,13 +74,17 @@ function isNamedLeaderAfterReads({ memberId, view, situation }: RuleContext): bo
 }
 
 /** Returns how the member has failed the proof, or null if it has passed. */
-function findVoterFailure(member: MemberView, view: ClusterView, context: RuleContext): ProofFailure | null {
+function findVoterFailure(member: MemberView, view: ViewForRules, context: RuleContext): ProofFailure | null {
   const pods = getAnsweringPods(member, context);
   const [failure] = pods.flatMap((pod) => checkAnswer(context.situation.proof?.get(pod), member, view) ?? []);
   return failure === undefined ? null : { ...failure, pods };
 }
 
-function checkAnswer(answer: ProofAnswer | undefined, member: MemberView, view: ClusterView): VoterFailure | null {
+function checkAnswer(
+  answer: ProofAnswerForRules | undefined,
+  member: MemberView,
+  view: ViewForRules,
+): VoterFailure | null {
   if (answer?.served !== true) return { kind: 'ReadNotServed', cause: answer?.cause ?? NO_ANSWER };
   const { statusAfterRead } = answer;
   if (statusAfterRead === null) return { kind: 'NoStatusAfterRead' };

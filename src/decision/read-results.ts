@@ -1,18 +1,18 @@
-import type { ClusterView, MemberView } from './cluster-view.ts';
+import type { ClusterView, MemberView, ViewForRules } from './cluster-view.ts';
 import { findLeaderIndexAfterRead } from './last-copy.ts';
-import type { Evidence } from './situation.ts';
+import type { Evidence, PodForRules } from './situation.ts';
 import { NO_ANSWER, type HealthProblem } from './cause.ts';
 
 // A member answers Status from memory, so one with a stalled disk looks healthy. Every allow waits for a proof. This
 // file makes what is shown and offered without an allow agree with that proof.
 
 /** Returns the voters that look healthy in their answers to Status. */
-export function listHealthyVoters({ members }: ClusterView): readonly MemberView[] {
+export function listHealthyVoters({ members }: ViewForRules): readonly MemberView[] {
   return members.filter(({ learner, health }) => !learner && health === 'Healthy');
 }
 
 /** True if only a read shows whether the member works: its pod is not Ready, or it has entries left to apply. */
-export function isInDoubt(member: MemberView, pods: Evidence['pods']): boolean {
+export function isInDoubt(member: MemberView, pods: readonly PodForRules[]): boolean {
   return member.lag !== 0n || pods.some(({ name, unready }) => unready && member.pods.includes(name));
 }
 

@@ -1,20 +1,37 @@
-import { isLeader, hasQuorum, countVotersToKeep, type ClusterView, type MemberView } from './cluster-view.ts';
+import {
+  isLeader,
+  hasQuorum,
+  countVotersToKeep,
+  type ClusterView,
+  type ViewForRules,
+  type MemberView,
+} from './cluster-view.ts';
 import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER, type LastCopyRisk } from './last-copy.ts';
 import type { MemberId } from './member-id.ts';
-import type { Answer, DataRetention, Guard, Reservation, Situation } from './situation.ts';
+import type {
+  Answer,
+  AnswerForRules,
+  DataRetention,
+  Guard,
+  GuardForRules,
+  Reservation,
+  ReservationForRules,
+  Situation,
+  SituationForRules,
+} from './situation.ts';
 
 /**
  * The input of a rule: a situation and the values derived from it. If it is unclear which member the target (the pod
  * under review) runs, there is one context for each candidate.
  */
 export interface RuleContext {
-  readonly situation: Situation;
+  readonly situation: SituationForRules;
   /** The EtcdGuard that selects the pod, or null if there is not exactly one. */
-  readonly guard: Guard | null;
+  readonly guard: GuardForRules | null;
   /** The state of the etcd cluster, or null if etcd has not been queried. */
-  readonly view: ClusterView | null;
+  readonly view: ViewForRules | null;
   /** The target's answer to etcd's Status request, or null if etcd has not been queried. */
-  readonly answer: Answer | null;
+  readonly answer: AnswerForRules | null;
   /** The member that the target is assumed to run, or null if it runs none or that is unknown. */
   readonly member: MemberView | null;
   readonly memberId: MemberId | null;
@@ -25,6 +42,15 @@ export interface RuleContext {
   /** The voters other than the target that are unhealthy only because they lag. */
   readonly laggingVoters: readonly MemberView[];
   /** The target's reservation, if its deletion was allowed earlier. */
+  readonly targetReservation: ReservationForRules | null;
+}
+
+/** The input of a message: a rule's context, and the facts that rules can't read. */
+export interface MessageContext extends RuleContext {
+  readonly situation: Situation;
+  readonly guard: Guard | null;
+  readonly view: ClusterView | null;
+  readonly answer: Answer | null;
   readonly targetReservation: Reservation | null;
 }
 
@@ -95,7 +121,7 @@ export function losesVolume({ situation: { target } }: Pick<RuleContext, 'situat
  * True if the target is unreachable on a lost node, and its next pod would find its data on any other node. If the
  * directory is unknown, the mounts decide. That gives up only data in the container, which any restart loses too.
  */
-export function takesDataFromLostNode({ target, answers }: Situation): boolean {
+export function takesDataFromLostNode({ target, answers }: SituationForRules): boolean {
   const { name, onLostNode, data, writesOnlyToClaims } = target;
   const isSilent = (answers?.get(name)?.kind ?? 'silent') === 'silent';
   return onLostNode === true && isSilent && followsPod(data, writesOnlyToClaims === true);
@@ -132,6 +158,6 @@ export function findLastCopyRisk({ situation, view, member }: RuleContext): Last
   return view.hasCorruptAlarmWithoutMember === true && member?.learner === false ? CORRUPT_ALARM_WITHOUT_MEMBER : null;
 }
 
-function keepsData(situation: Situation): boolean {
+function keepsData(situation: SituationForRules): boolean {
   return situation.target.data.kind === 'retained' || takesDataFromLostNode(situation);
 }

@@ -4,6 +4,9 @@ import { type MemberSetup, type TemplateUpdate } from './member-setup.ts';
 import type { Cause } from './cause.ts';
 
 // The input of a decision on deleting or evicting a pod. The pod under review is called the target.
+//
+// Rules see only the types named `…ForRules`. The types that extend them add the facts that only messages use. Moving a
+// field into a `…ForRules` type lets it change a verdict, so docs/dev/decision.md must then describe it.
 
 /** The operation that the caller requested from the API server. */
 export type Operation = 'delete' | 'eviction';
@@ -85,7 +88,7 @@ export interface StatefulSetState extends OrdinalRange {
 }
 
 /** An EtcdGuard that selects the pod. */
-export interface Guard {
+export interface GuardForRules {
   readonly namespace: string;
   readonly name: string;
   readonly policy: Policy;
@@ -97,22 +100,26 @@ export interface Guard {
   readonly voters?: number;
   /** Set if the cluster had, and was expected to have, a single voter when it was last seen. */
   readonly hadOneVoter?: true;
-  /** Set if the status shows that all voters were healthy within the last two minutes. Used only in messages. */
-  readonly wasJustHealthy?: true;
-  /**
-   * The StatefulSets that own the pods. Looked up only while a pod is terminating or stopped, a member has no pod,
-   * or no quorum answers. Used only in messages.
-   */
-  readonly statefulSets?: readonly StatefulSetState[];
   /** Set if the EtcdGuard lists its pods by address instead of using a selector. */
   readonly podsFrom?: 'addresses';
   /** Set for `members.runOn: Nodes`: the pods are stand-ins for members that run directly on their nodes. */
   readonly membersRunOnNodes?: true;
-  /** Set if the members serve TLS. Used only in messages. */
+}
+
+/** An EtcdGuard with the facts that only messages use. */
+export interface Guard extends GuardForRules {
+  /** Set if the status shows that all voters were healthy within the last two minutes. */
+  readonly wasJustHealthy?: true;
+  /**
+   * The StatefulSets that own the pods. Looked up only while a pod is terminating or stopped, a member has no pod,
+   * or no quorum answers.
+   */
+  readonly statefulSets?: readonly StatefulSetState[];
+  /** Set if the members serve TLS. */
   readonly usesTls?: true;
-  /** Set if auto-protect made it without credentials, and may not read any. Used only in messages. */
+  /** Set if auto-protect made it without credentials, and may not read any. */
   readonly lacksSecrets?: true;
-  /** Where the user and password for etcd are, if etcd-guard logs in. Used only in messages. */
+  /** Where the user and password for etcd are, if etcd-guard logs in. */
   readonly login?: { readonly user: string | SecretKey; readonly password: SecretKey };
 }
 
@@ -123,15 +130,13 @@ export interface Guard {
 export type DownCause = 'ContainersEnded' | 'NodeOutOfService';
 
 /** Facts about the target (the pod under review) from its own object. Unknown values are false or null. */
-export interface TargetFacts {
+export interface TargetForRules {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string | null;
   readonly terminating: boolean;
   /** True if the pod is the mirror pod of a static pod. */
   readonly mirror: boolean;
-  /** The name of the pod's node. Used only in messages. */
-  readonly node?: string;
   /** True if the pod is known to have no node. */
   readonly unscheduled: boolean;
   /** True if the pod's phase is Succeeded or Failed. */
@@ -152,8 +157,6 @@ export interface TargetFacts {
   readonly data: DataRetention;
   /** True if etcd's container is down and mounts a PVC, and each of its writable mounts outlives the pod. */
   readonly keepsMounts?: boolean;
-  /** On a lost node, what `keepsMounts` will be once that node is declared out of service. Used only in messages. */
-  readonly keepsMountsOnceOff?: boolean;
   /**
    * True if each container that may run etcd has writable mounts, and all of them are PVCs that outlive the pod.
    * Checked only on a lost node, if the data's location is unknown.
@@ -163,6 +166,14 @@ export interface TargetFacts {
   readonly hasEtcdLabel: boolean;
   /** Set if the pod object is known and nothing in it suggests etcd. */
   readonly noSignOfEtcd?: true;
+}
+
+/** The target with the facts that only messages use. */
+export interface TargetFacts extends TargetForRules {
+  /** The name of the pod's node. */
+  readonly node?: string;
+  /** On a lost node, what `keepsMounts` will be once that node is declared out of service. */
+  readonly keepsMountsOnceOff?: boolean;
 }
 
 /**
@@ -196,7 +207,7 @@ export interface BreakGlass {
 }
 
 /** Facts about a pod that the EtcdGuard selects, including its member's address. */
-export interface PodFacts {
+export interface PodForRules {
   readonly name: string;
   /** The host:port for querying the pod's member, or null if the pod has no address yet. */
   readonly address: string | null;
@@ -216,22 +227,26 @@ export interface PodFacts {
    * deleted. The value says where the data is. Absent if the data is safe or this was not checked.
    */
   readonly dataAtRisk?: string;
-  /** Set with `dataAtRisk` if the only risk is that the pod's claim could not be read. Used only in messages. */
-  readonly isClaimUnread?: true;
-  /** Set with `dataAtRisk` if the only risk is that the owner of these claims is deleted. Used only in messages. */
-  readonly claimsOfDeletedOwner?: readonly string[];
   /** True if deletion protection keeps all `claimsOfDeletedOwner`, and no claim of the pod is reserved. */
   readonly isKeptFromCollector?: boolean;
   /** Set if the pod's Ready condition is True. */
   readonly ready?: true;
   /** Since when the pod has been Ready, in milliseconds since the epoch, by the clock of its node. */
   readonly readySinceMs?: number;
-  /** Set if the pod is terminating, and has no controller that would make it anew. Used only in messages. */
-  readonly goesForGood?: true;
   /** Set if the pod has a Ready condition that is not True. A guard from a file knows neither this nor `ready`. */
   readonly unready?: true;
   /** The last recorded state of the pod's data; absent if its volume has no record. */
   readonly dataRecord?: DataRecord;
+}
+
+/** A pod with the facts that only messages use. */
+export interface PodFacts extends PodForRules {
+  /** Set with `dataAtRisk` if the only risk is that the pod's claim could not be read. */
+  readonly isClaimUnread?: true;
+  /** Set with `dataAtRisk` if the only risk is that the owner of these claims is deleted. */
+  readonly claimsOfDeletedOwner?: readonly string[];
+  /** Set if the pod is terminating, and has no controller that would make it anew. */
+  readonly goesForGood?: true;
   /** How the member is configured, for the commands that denials suggest. Absent if no container looks like etcd. */
   readonly setup?: MemberSetup;
 }
@@ -257,7 +272,7 @@ export interface ListedMember {
 }
 
 /** A member's responses to Status and MemberList. */
-export interface StatusAnswer {
+export interface StatusForRules {
   readonly kind: 'status';
   readonly id: MemberId;
   readonly clusterId: string;
@@ -265,8 +280,6 @@ export interface StatusAnswer {
   readonly memberList: readonly ListedMember[] | null;
   /** The leader according to this member, or null if it knows of none. */
   readonly leader: MemberId | null;
-  /** The term of the member's last applied entry. For display only; no decision uses it. */
-  readonly term: bigint;
   readonly raftIndex: bigint;
   readonly appliedIndex: bigint;
   /** Members with a CORRUPT alarm. */
@@ -275,6 +288,12 @@ export interface StatusAnswer {
   readonly hasCorruptAlarmWithoutMember?: true;
   /** Members with a NOSPACE alarm. */
   readonly noSpace: readonly MemberId[];
+}
+
+/** A member's responses with the facts that only messages use. */
+export interface StatusAnswer extends StatusForRules {
+  /** The term of the member's last applied entry. */
+  readonly term: bigint;
 }
 
 /** The member did not respond in time. */
@@ -288,31 +307,38 @@ export interface SilentAnswer {
 }
 
 /** The result of querying one pod's member. */
-export type Answer =
-  | StatusAnswer
+export type AnswerForRules =
+  | StatusForRules
   | SilentAnswer
   /** The server responded with an error, such as a missing permission or an unknown method. */
   | { readonly kind: 'error'; readonly cause: Cause };
 
+/** An answer with the facts that only messages use. */
+export type Answer = StatusAnswer | Exclude<AnswerForRules, StatusForRules>;
+
 /** Returns the cause of a failed answer. Returns null for a Status, or if the member was not asked. */
-export function findCause(answer: Answer | undefined): Cause | null {
+export function findCause(answer: AnswerForRules | undefined): Cause | null {
   return answer === undefined || answer.kind === 'status' ? null : answer.cause;
 }
 
 /** One member's part of a proof: a linearizable read, followed by a Status call. */
-export interface ProofAnswer {
+export interface ProofAnswerForRules {
   /** True if the member served the linearizable read. */
   readonly served: boolean;
   /** The Status response after the read, or null if there was none. */
   readonly statusAfterRead: Pick<StatusAnswer, 'id' | 'clusterId' | 'leader' | 'raftIndex'> | null;
   /** Why the read or the Status call failed, or null if both succeeded. */
   readonly cause: Cause | null;
-  /** Set if etcd rejected the read, which is sent without a user, and then answered Status. No verdict uses this. */
+}
+
+/** A member's part of a proof with the facts that only messages use. */
+export interface ProofAnswer extends ProofAnswerForRules {
+  /** Set if etcd rejected the read, which is sent without a user, and then answered Status. */
   readonly lackedUser?: true;
 }
 
 /** An active entry in the reservation ledger. */
-export interface Reservation {
+export interface ReservationForRules {
   readonly pod: string;
   /** True if this is the target's reservation, which means its deletion was already allowed. */
   readonly isForTarget: boolean;
@@ -323,9 +349,13 @@ export interface Reservation {
   readonly reason: Reason;
   /** The member that leadership is being transferred to while this reservation is active. */
   readonly handOffTo: MemberId | null;
+}
+
+/** A reservation with the facts that only messages use. */
+export interface Reservation extends ReservationForRules {
   /**
    * Set if the reservation is not in the ledger, but was made up by a simulated drain, which assumes that this pod is
-   * deleted first. Used only in messages.
+   * deleted first.
    */
   readonly hypothetical?: true;
 }
@@ -342,21 +372,21 @@ export type Obstacle =
 export type HandOffState =
   { readonly kind: 'not-attempted' } | { readonly kind: 'moved' } | { readonly kind: 'failed'; readonly cause: string };
 
-/** The complete input of a decision. */
-export interface Situation {
+/** Everything that a verdict may depend on. */
+export interface SituationForRules {
   /** Milliseconds since the epoch. Used only for break-glass-until. */
   readonly nowMs: number;
   readonly request: RequestFacts;
-  readonly target: TargetFacts;
+  readonly target: TargetForRules;
   /** All guards that select the target. */
-  readonly guards: readonly Guard[];
+  readonly guards: readonly GuardForRules[];
   /** All pods of the EtcdGuard, including the target. Looked up only if exactly one EtcdGuard selects the target. */
-  readonly pods: readonly PodFacts[];
-  readonly reservations: readonly Reservation[];
+  readonly pods: readonly PodForRules[];
+  readonly reservations: readonly ReservationForRules[];
   /** Answers by pod name, or null if etcd has not been queried. A pod without an entry counts as silent. */
-  readonly answers: ReadonlyMap<string, Answer> | null;
+  readonly answers: ReadonlyMap<string, AnswerForRules> | null;
   /** Proof results by pod name, or null if no proof has been requested. */
-  readonly proof: ReadonlyMap<string, ProofAnswer> | null;
+  readonly proof: ReadonlyMap<string, ProofAnswerForRules> | null;
   readonly handOff: HandOffState;
   /** Why the review can't gather more information, or null if it still can. */
   readonly obstacle: Obstacle | null;
@@ -365,7 +395,17 @@ export interface Situation {
    * denial.
    */
   readonly operatorCheck?: OperatorCheck;
-  /** Changes only the wording: in audit mode, no message may say that something is kept or transferred. */
+}
+
+/** The complete input of a decision and its messages. */
+export interface Situation extends SituationForRules {
+  readonly target: TargetFacts;
+  readonly guards: readonly Guard[];
+  readonly pods: readonly PodFacts[];
+  readonly reservations: readonly Reservation[];
+  readonly answers: ReadonlyMap<string, Answer> | null;
+  readonly proof: ReadonlyMap<string, ProofAnswer> | null;
+  /** In audit mode, no message may say that something is kept or transferred. */
   readonly isAuditMode?: boolean;
 }
 

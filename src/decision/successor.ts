@@ -1,6 +1,6 @@
 import { compareNames } from '../text/compare-names.ts';
 import type { MemberView } from './cluster-view.ts';
-import type { PodFacts } from './situation.ts';
+import type { PodForRules } from './situation.ts';
 import type { LeaderRef } from './verdict.ts';
 
 interface Candidate extends LeaderRef {
@@ -16,10 +16,10 @@ interface Candidate extends LeaderRef {
  * Chooses the next leader among voters that have just served a read: the one whose pod is Ready and will probably stay
  * longest, because every change of leader can stall writes. Returns null if none of them has a pod.
  */
-export function chooseSuccessor(voters: readonly MemberView[], pods: readonly PodFacts[]): LeaderRef | null {
+export function chooseSuccessor(voters: readonly MemberView[], pods: readonly PodForRules[]): LeaderRef | null {
   const candidates = voters.flatMap(({ id, lag, pods: [pod] }): readonly Candidate[] => {
     if (pod === undefined) return [];
-    const facts: Partial<PodFacts> = pods.find(({ name }) => name === pod) ?? {};
+    const facts: Partial<PodForRules> = pods.find(({ name }) => name === pod) ?? {};
     const { unready = false, cordoned = false, outdated = false, createdAtMs = 0 } = facts;
     return [{ id, pod, unready, cordoned, outdated, createdAtMs, lag: lag ?? 0n }];
   });

@@ -7,6 +7,7 @@ import {
   findRemainingVoters,
   type ClusterView,
   type MemberView,
+  type ViewForRules,
   isLeader,
   isDisruption,
 } from '../../decision/cluster-view.ts';
@@ -17,7 +18,14 @@ import { isAllowedAsOperator } from '../../decision/operator.ts';
 import type { TemplateUpdate } from '../../decision/member-setup.ts';
 import { findProofFailure, buildProofStep, type ProofFailure } from '../../decision/proof.ts';
 import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
-import type { BreakGlass, CustomResourceOwner, DataRecord, Reason, Situation } from '../../decision/situation.ts';
+import type {
+  BreakGlass,
+  CustomResourceOwner,
+  DataRecord,
+  Reason,
+  Situation,
+  SituationForRules,
+} from '../../decision/situation.ts';
 import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
 import { buildFactsFromName } from '../../kubernetes/members/pod-facts.ts';
 
@@ -26,7 +34,7 @@ export type ClaimReason =
   Exclude<Reason, 'PreconditionStale' | 'KnownDown' | 'LeaderProtected' | 'Spared'> | 'DataInUse';
 
 /** A PersistentVolumeClaim that is to be deleted. */
-export interface ClaimFacts {
+interface ClaimForRules {
   readonly namespace: string;
   readonly name: string;
   readonly terminating: boolean;
@@ -56,21 +64,31 @@ export interface ClaimFacts {
   readonly protectedBy?: DeletionProtector | undefined;
   /** True if that EtcdGuard's record of the claim says that its member was removed from etcd. */
   readonly memberRemoved?: boolean;
-  /** Whether a deleted pod is recreated from an edited template, if known. Used only for advice in denials. */
+}
+
+/** A claim with the facts that only messages use. */
+export interface ClaimFacts extends ClaimForRules {
+  /** Whether a deleted pod is recreated from an edited template, if known. */
   readonly templateUpdate?: TemplateUpdate | undefined;
 }
 
-/** All inputs of a decision about a claim. */
-export interface ClaimSituation extends Omit<Situation, 'target' | 'request' | 'handOff'> {
-  readonly claim: ClaimFacts;
+/** Everything that a verdict on a claim may depend on. */
+interface ClaimSituationForRules extends Omit<SituationForRules, 'target' | 'request' | 'handOff'> {
+  readonly claim: ClaimForRules;
   readonly request: Pick<Situation['request'], 'user' | 'dryRun'>;
 }
 
+/** All inputs of a decision about a claim, and of its messages. */
+export interface ClaimSituation extends Omit<Situation, 'target' | 'request' | 'handOff'> {
+  readonly claim: ClaimFacts;
+  readonly request: ClaimSituationForRules['request'];
+}
+
 /** A claim's situation together with what is derived from etcd's answers. */
-export interface ClaimEvaluation {
-  readonly situation: ClaimSituation;
+interface EvaluationForRules {
+  readonly situation: ClaimSituationForRules;
   /** The state of the cluster according to its members' answers; null if etcd has not been queried. */
-  readonly view: ClusterView | null;
+  readonly view: ViewForRules | null;
   /** The members whose data is, or may be, on the claim. */
   readonly members: readonly MemberView[];
   /** Healthy voters that would keep their data. */
@@ -81,6 +99,12 @@ export interface ClaimEvaluation {
   readonly proofFailure: ProofFailure | null;
   /** Why the claim may hold the last good copy although a quorum answers; null if nothing suggests that. */
   readonly lastCopyRisk: LastCopyRisk | null;
+}
+
+/** An evaluation with the facts that only messages use. */
+export interface ClaimEvaluation extends EvaluationForRules {
+  readonly situation: ClaimSituation;
+  readonly view: ClusterView | null;
 }
 
 export interface ClaimDecision {
@@ -103,7 +127,7 @@ interface Row {
   /** Set if a deletion that this row allows needs a reservation. */
   readonly reserves?: true;
   /** Returns whether the row matches, or the query to etcd that is needed to find out. */
-  readonly applies: (evaluation: ClaimEvaluation) => boolean | QueryStep | ProofStep;
+  readonly applies: (evaluation: EvaluationForRules) => boolean | QueryStep | ProofStep;
 }
 
 /** Tells the caller to query etcd's members and then to call `decideClaim` again. */
@@ -270,7 +294,7 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
  * True if the garbage collector asks for a protected claim whose member was not removed from etcd. It retries for ever,
  * so it would find a moment in which that member is down, long after anybody meant the deletion.
  */
-function isKeptFromCollector({ claim, request, guards, nowMs }: ClaimSituation): boolean {
+function isKeptFromCollector({ claim, request, guards, nowMs }: ClaimSituationForRules): boolean {
   if (claim.protectedBy === undefined || !mayBeGarbageCollector(request.user)) return false;
   const isOverridden = isBreakGlassActive(claim.breakGlass, nowMs) || isExempt(request.user, guards);
   return claim.memberRemoved !== true && !claim.terminating && !isOverridden;
@@ -291,18 +315,18 @@ function deny(reason: ClaimReason, evaluation: ClaimEvaluation): ClaimDecision {
  * True if etcd is shut down, and nothing keeps the claim. An operator might have removed the pods only temporarily, so
  * its claims go only once their owner is deleted.
  */
-function isFreedByShutdown({ claim, request, guards }: ClaimSituation): boolean {
+function isFreedByShutdown({ claim, request, guards }: ClaimSituationForRules): boolean {
   const isCollected = mayBeGarbageCollector(request.user) && guards.every(({ policy }) => policy.shutdown === 'Allow');
   const isKept = claim.protectedBy !== undefined || (claim.customOwner !== undefined && !isCollected);
   return claim.shutDown === true && !isKept;
 }
 
-function isSuspended({ claim, guards }: ClaimSituation): boolean {
+function isSuspended({ claim, guards }: ClaimSituationForRules): boolean {
   return claim.protectedBy === undefined && guards.every(({ suspended }) => suspended === true);
 }
 
 /** True if the claim has lost its PersistentVolume, and no member shows that it still runs on that disk. */
-function isLostAndIdle(evaluation: ClaimEvaluation): boolean | QueryStep {
+function isLostAndIdle(evaluation: EvaluationForRules): boolean | QueryStep {
   const { claim, guards, answers, obstacle } = evaluation.situation;
   if (!claim.isVolumeLost || isPodReady(evaluation)) return false;
   if (claim.unused === true) return true;
@@ -346,7 +370,7 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
 }
 
 /** Returns the ids of the members whose data may be on the claim. A null means that a pod might run no member. */
-function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId | null)[] {
+function getMemberIds(claim: ClaimFacts, view: ViewForRules): readonly (MemberId | null)[] {
   // Several members may share a claim (ReadWriteMany), and a pod that does not answer may match several members.
   if (claim.unused !== true) return claim.pods.flatMap((pod) => view.candidateMemberIds(pod));
   // No pod uses the claim. So if the recorded member answers (`lag` is not null), its data is on another volume.
@@ -355,7 +379,7 @@ function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId 
 }
 
 /** True if a pod that uses the claim is Ready. Such a pod serves clients even if etcd-guard can't reach it. */
-export function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boolean {
+export function isPodReady({ situation: { claim, pods } }: EvaluationForRules): boolean {
   return claim.unused !== true && pods.some(({ name, ready }) => ready === true && claim.pods.includes(name));
 }
 
@@ -363,7 +387,7 @@ export function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boo
  * True if no quorum of this cluster has ever answered, and no quorum answers now. When the reservation is written, the
  * compare-and-swap on the ledger ensures that no other review has seen a quorum in the meantime.
  */
-function hasNeverSeenQuorum({ situation, view }: ClaimEvaluation): boolean | QueryStep {
+function hasNeverSeenQuorum({ situation, view }: EvaluationForRules): boolean | QueryStep {
   const { guards, obstacle, claim } = situation;
   // A claim is protected from its member's first answer on, whether or not a quorum has answered.
   if (guards[0]?.neverSawQuorum !== true || claim.protectedBy !== undefined) return false;
@@ -374,11 +398,11 @@ function hasNeverSeenQuorum({ situation, view }: ClaimEvaluation): boolean | Que
   return !hasQuorum(view) && view.leader.kind !== 'leaderless';
 }
 
-function areAllSilent({ situation: { answers } }: ClaimEvaluation): boolean {
+function areAllSilent({ situation: { answers } }: EvaluationForRules): boolean {
   return [...(answers?.values() ?? [])].every(({ kind }) => kind === 'silent');
 }
 
-function isUnverifiable({ situation, view }: ClaimEvaluation): boolean | QueryStep {
+function isUnverifiable({ situation, view }: EvaluationForRules): boolean | QueryStep {
   if (view === null) return situation.obstacle === null ? QUERY_STEP : true;
   if (view.leader.kind === 'leaderless') return false;
   return view.memberListState !== 'agreed' || view.leader.kind !== 'confirmed';
@@ -388,7 +412,7 @@ function isUnverifiable({ situation, view }: ClaimEvaluation): boolean | QuerySt
  * True if too few healthy voters would keep their data. If the lagging voters would make up the difference, asks for a
  * proof first: a voter that serves the linearizable read no longer counts as lagging.
  */
-function hasTooFewVoters(evaluation: ClaimEvaluation): boolean | ProofStep {
+function hasTooFewVoters(evaluation: EvaluationForRules): boolean | ProofStep {
   const { situation, view, remainingHealthyVoters, laggingVoters } = evaluation;
   const needed = view?.quorum ?? 0;
   if (remainingHealthyVoters.length >= needed) return false;
@@ -401,17 +425,17 @@ function hasTooFewVoters(evaluation: ClaimEvaluation): boolean | ProofStep {
  * True if the member is serving. That includes a member whose pod is about to be deleted: it works until then, and the
  * writes that it acknowledges would be lost.
  */
-function isServing(member: MemberView, view: ClusterView | null): boolean {
+function isServing(member: MemberView, view: ViewForRules | null): boolean {
   const { health, isOnlyLagging, problem } = member;
   const servesUntilDeleted = isDisruption(problem);
   return isLeader(view, member.id) || health === 'Healthy' || isOnlyLagging || servesUntilDeleted;
 }
 
-function buildClaimProofStep(evaluation: ClaimEvaluation): ProofStep {
+function buildClaimProofStep(evaluation: EvaluationForRules): ProofStep {
   return buildProofStep(buildRuleContext(evaluation, null));
 }
 
-function findClaimProofFailure(evaluation: ClaimEvaluation): ProofFailure | null {
+function findClaimProofFailure(evaluation: EvaluationForRules): ProofFailure | null {
   if (evaluation.situation.proof === null) return null;
   // Learners are checked too: a learner may have been promoted and elected since the member list was read.
   const [failure = null] = evaluation.members.flatMap(
@@ -424,7 +448,7 @@ function findClaimProofFailure(evaluation: ClaimEvaluation): ProofFailure | null
  * Builds a RuleContext as if the member's pod were deleted along with its data, so that claims can reuse the proof of
  * the rules for pods.
  */
-function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null): RuleContext {
+function buildRuleContext(evaluation: EvaluationForRules, memberId: MemberId | null): RuleContext {
   const { situation, view, remainingHealthyVoters, laggingVoters, members } = evaluation;
   const { namespace, name } = situation.claim;
   const pod = situation.claim.pods[0] ?? name;

@@ -5,7 +5,7 @@ import {
   isBelowExpectedQuorum,
   losesVolume,
   countRequiredVoters,
-  type RuleContext,
+  type MessageContext,
 } from '../rule-context.ts';
 import { isSilentOnLostNode } from '../lost-node.ts';
 import { describeOperatorCheck } from '../operator.ts';
@@ -39,7 +39,7 @@ export interface PodDenial extends DenialParts {
  * Formats a denial message. If the pod has an invalid or expired break-glass annotation, the
  * message always explains the problem and shows the command that fixes it.
  */
-export function formatPodDenial(context: RuleContext, { offersOverride = false, ...parts }: PodDenial): string {
+export function formatPodDenial(context: MessageContext, { offersOverride = false, ...parts }: PodDenial): string {
   const breakGlassProblem = describeInactiveBreakGlass(context.situation);
   const lostNode = describeLostNode(context);
   const override = offersOverride || breakGlassProblem !== null ? [buildOverrideAdvice(context)] : [];
@@ -53,27 +53,27 @@ export function formatPodDenial(context: RuleContext, { offersOverride = false, 
 }
 
 /** False if the pod would be denied with all nodes up too, as a leader is. The last good copy has its own advice. */
-function mayBeCausedByLostNode(context: RuleContext): boolean {
+function mayBeCausedByLostNode(context: MessageContext): boolean {
   if (findLastCopyRisk(context) !== null) return false;
   return context.view?.leader.kind !== 'confirmed' || hasTooFewVoters(context) || isSilentOnLostNode(context);
 }
 
 /** Returns a clause on the data that an unchecked deletion would destroy, or null if the data outlives the pod. */
-function describeUncheckedLoss({ guard, situation: { target } }: RuleContext): string | null {
+function describeUncheckedLoss({ guard, situation: { target } }: MessageContext): string | null {
   // Stand-in pods hold no etcd data.
   if (target.data.kind === 'retained' || guard?.membersRunOnNodes === true) return null;
   return `the data of ${target.name} ${target.data.kind === 'lost' ? 'is' : 'may be'} lost with its pod`;
 }
 
 /** Adds the possible loss of data to a step that suspends the EtcdGuard. Returns any other step unchanged. */
-function withRiskOfSuspending(step: Advice, context: RuleContext): Advice {
+function withRiskOfSuspending(step: Advice, context: MessageContext): Advice {
   const [text, command] = step;
   const loss = describeUncheckedLoss(context);
   if (loss === null || context.guard === null || command !== formatSuspendCommand(context.guard)) return step;
   return [`${text}. Note that ${loss}`, command];
 }
 
-function buildOverrideAdvice(context: RuleContext): Advice {
+function buildOverrideAdvice(context: MessageContext): Advice {
   const { request, target } = context.situation;
   // A null uid means that only the pod's name is known. The review of an eviction then can't see the break-glass
   // annotation, whereas a DELETE request includes the pod with its annotations.
@@ -90,7 +90,7 @@ function describeRiskWithoutLeader({ data }: TargetFacts): string {
 }
 
 /** True if no pod is Ready or answers, so that the fault is etcd's own, and the target's data outlives its pod. */
-export function isHangingWithData({ guard, situation: { target, pods, answers } }: RuleContext): boolean {
+export function isHangingWithData({ guard, situation: { target, pods, answers } }: MessageContext): boolean {
   if (guard?.membersRunOnNodes === true || target.onLostNode === true) return false;
   return (
     target.data.kind === 'retained' &&
@@ -99,7 +99,7 @@ export function isHangingWithData({ guard, situation: { target, pods, answers } 
   );
 }
 
-function describeOverrideRisk(context: RuleContext): string {
+function describeOverrideRisk(context: MessageContext): string {
   const { view, situation } = context;
   if (view?.leader.kind === 'leaderless') return describeRiskWithoutLeader(situation.target);
   if (findLastCopyRisk(context) !== null) return 'data may be lost';
@@ -108,7 +108,7 @@ function describeOverrideRisk(context: RuleContext): string {
   return `${describeRiskToQuorum(context)}${loss === null ? '' : `; ${loss}`}`;
 }
 
-function describeRiskToQuorum(context: RuleContext): string {
+function describeRiskToQuorum(context: MessageContext): string {
   const { view, situation } = context;
   if (view?.leader.kind !== 'confirmed' || !hasTooFewVoters(context)) return 'unchecked, etcd may stop';
   if (isBelowExpectedQuorum(context)) return 'etcd runs on with too few voters';
@@ -122,7 +122,7 @@ function describeRiskToQuorum(context: RuleContext): string {
  * Returns a clause that explains why too few voters would remain, and the suggested steps. `isTransient`
  * is true if nothing is broken and waiting is enough.
  */
-export function describeVoterShortage(context: RuleContext): VoterShortage {
+export function describeVoterShortage(context: MessageContext): VoterShortage {
   const shortage = describeShortageInCluster(context);
   const otherCluster = describeVolumesOfAnotherCluster(context.view, context.situation);
   if (otherCluster === null) return shortage;
@@ -137,7 +137,7 @@ export function describeVoterShortage(context: RuleContext): VoterShortage {
 
 type VoterShortage = Omit<PodDenial, 'why'> & { readonly cause: string; readonly isTransient?: boolean };
 
-function describeShortageInCluster(context: RuleContext): VoterShortage {
+function describeShortageInCluster(context: MessageContext): VoterShortage {
   const { voters = 0, expectedVoters = 0 } = context.view ?? {};
   const hasLostVoters = voters < expectedVoters;
   if (voters <= 2 && !hasLostVoters) {
@@ -175,7 +175,7 @@ export function buildAddMembersAdvice(text: string, pods: readonly Pick<PodFacts
  * Advises waiting, because some Helm charts remove a member from etcd when its pod stops, and add the member again when
  * the next pod starts.
  */
-function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
+function buildRejoinAdvice({ situation, view }: MessageContext): Advice {
   const voters = (view?.members ?? []).filter(({ learner }) => !learner);
   const podsWithoutVoter = situation.pods
     .map(({ name }) => name)
@@ -185,7 +185,7 @@ function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
 }
 
 /** Advises on a proof that has failed. A member that answers but serves no read often waits for its disk. */
-export function buildFailedProofAdvice(context: RuleContext): readonly Advice[] {
+export function buildFailedProofAdvice(context: MessageContext): readonly Advice[] {
   const { proof } = context.situation;
   const stalledPods = context.remainingHealthyVoters
     .flatMap(({ pods }) => pods)
@@ -197,7 +197,7 @@ export function buildFailedProofAdvice(context: RuleContext): readonly Advice[] 
 }
 
 /** Returns a clause that compares the healthy voters that would remain with the number that is required. */
-export function describeRemainingAndRequiredVoters(context: RuleContext): string {
+export function describeRemainingAndRequiredVoters(context: MessageContext): string {
   return `would keep ${formatHealthyVoterCount(context.remainingHealthyVoters.length)} and needs ${countRequiredVoters(context)}${formatExpectedVotersSuffix(context)}`;
 }
 
@@ -205,7 +205,7 @@ export function describeRemainingAndRequiredVoters(context: RuleContext): string
  * Returns a sentence about possible data loss if the pod is down or its claim would be deleted too;
  * otherwise an empty string.
  */
-export function describeDataAtRisk(context: RuleContext): string {
+export function describeDataAtRisk(context: MessageContext): string {
   const { downCause, data } = context.situation.target;
   const isDown = downCause !== null && context.answer?.kind === 'silent';
   if (data.kind === 'retained' || !(isDown || losesVolume(context))) return '';

@@ -1,4 +1,4 @@
-import type { RuleContext } from '../rule-context.ts';
+import type { MessageContext } from '../rule-context.ts';
 import type { MemberListState } from '../cluster-view.ts';
 import { withReadResults } from '../read-results.ts';
 import { type PodFacts, type Reservation, findCause } from '../situation.ts';
@@ -10,7 +10,7 @@ import { formatNames, MAX_NAMES_SHOWN } from '../../text/names.ts';
 export { formatNames, MAX_NAMES_SHOWN };
 
 /** Returns the name of the target, which is the pod under review. */
-export function getTargetName({ situation: { target } }: RuleContext): string {
+export function getTargetName({ situation: { target } }: MessageContext): string {
   return target.name;
 }
 
@@ -19,7 +19,7 @@ export function getTargetName({ situation: { target } }: RuleContext): string {
  * the node, because the user is draining the node. `name` is the subject's bare name. The verb completes "<subject>
  * can't be ...". `isRetried` is set for evictions, which a drain retries automatically.
  */
-export function describeRequest({ guard, situation: { request, target } }: RuleContext) {
+export function describeRequest({ guard, situation: { request, target } }: MessageContext) {
   const pod = { subject: target.name, name: target.name };
   if (request.operation === 'delete') return { ...pod, verb: 'deleted' };
   if (request.restart === true) return { ...pod, verb: 'restarted' };
@@ -30,7 +30,7 @@ export function describeRequest({ guard, situation: { request, target } }: RuleC
 }
 
 /** Returns what a denial means for the target, such as `can't be deleted`. In audit mode the target can be deleted. */
-export function describeRestriction(context: RuleContext, { isTransient = false } = {}): string {
+export function describeRestriction(context: MessageContext, { isTransient = false } = {}): string {
   if (context.situation.isAuditMode) return isTransient ? 'would have to wait' : "can't be spared";
   return isTransient ? 'has to wait' : `can't be ${describeRequest(context).verb}`;
 }
@@ -39,7 +39,7 @@ export function describeRestriction(context: RuleContext, { isTransient = false 
 export const UNLESS_RETAINED = ', unless the volume is retained';
 
 /** Returns the end of a suggested step, which says whether the user has to retry the request. */
-export function formatRetrySuffix(context: RuleContext): string {
+export function formatRetrySuffix(context: MessageContext): string {
   return describeRequest(context).isRetried === true ? '; a drain retries by itself' : ', then retry';
 }
 
@@ -55,12 +55,12 @@ export function formatReservationExpiry({ expiresInMs }: Reservation): string {
 export const SINGLE_GUARD_ADVICE = ['change their selectors so that only one matches, or delete the others'] as const;
 
 /** Returns, for example, `etcd cluster default/etcd`. */
-export function formatClusterName(context: RuleContext): string {
+export function formatClusterName(context: MessageContext): string {
   return `etcd cluster ${formatGuardName(context)}`;
 }
 
 /** Returns, for example, `default/etcd`. Messages use this name for both the EtcdGuard and its cluster. */
-export function formatGuardName({ guard, situation: { target } }: RuleContext): string {
+export function formatGuardName({ guard, situation: { target } }: MessageContext): string {
   return `${guard?.namespace ?? target.namespace}/${guard?.name ?? '?'}`;
 }
 
@@ -77,7 +77,7 @@ export function describeMissingMemberList(memberListState: MemberListState, sile
  * Returns, for example, `member 950d1acfbb4914e5, term 2; 3/3 voters healthy, quorum 2`, or an
  * empty string without an agreed member list.
  */
-export function formatClusterSummary({ memberId, candidateIds, view, situation }: RuleContext): string {
+export function formatClusterSummary({ memberId, candidateIds, view, situation }: MessageContext): string {
   if (view === null || view.memberListState !== 'agreed') return '';
   const qualifier = candidateIds.length > 1 ? 'perhaps ' : '';
   const id = memberId === null ? '' : `${qualifier}member ${memberId}, `;
@@ -85,7 +85,7 @@ export function formatClusterSummary({ memberId, candidateIds, view, situation }
   return `${id}term ${view.term ?? '?'}; ${healthyVoters}/${view.voters} voters healthy, quorum ${view.quorum}`;
 }
 
-export function describeRemainingVoters({ remainingHealthyVoters }: RuleContext): string {
+export function describeRemainingVoters({ remainingHealthyVoters }: MessageContext): string {
   return `${formatHealthyVoterCount(remainingHealthyVoters.length)} would be left`;
 }
 
@@ -94,7 +94,7 @@ export function formatHealthyVoterCount(count: number): string {
 }
 
 /** Returns ` for N expected voters` if more voters are expected than exist; otherwise an empty string. */
-export function formatExpectedVotersSuffix({ view }: RuleContext): string {
+export function formatExpectedVotersSuffix({ view }: MessageContext): string {
   const expectsMoreVoters = view !== null && view.expectedVoters > view.voters;
   return expectsMoreVoters ? ` for ${view.expectedVoters} expected voters` : '';
 }
@@ -103,18 +103,18 @@ export function formatExpectedVotersSuffix({ view }: RuleContext): string {
  * Explains why the target is not healthy. If the target pod did not answer, returns why it did not. The member's
  * `problem` could mislead in that case: it may describe another pod that reports the same member id.
  */
-export function describeUnhealthyTarget({ answer, member }: RuleContext): string {
+export function describeUnhealthyTarget({ answer, member }: MessageContext): string {
   if (answer !== null && answer.kind !== 'status') return describeCause(answer.cause);
   return describeHealthProblem(member ?? { problem: null });
 }
 
 /** Returns the pods that gave no Status. */
-export function listSilentPods({ situation: { pods, answers } }: RuleContext): readonly PodFacts[] {
+export function listSilentPods({ situation: { pods, answers } }: MessageContext): readonly PodFacts[] {
   return pods.filter(({ name }) => answers?.get(name)?.kind !== 'status');
 }
 
 /** Advises on the pods that gave no Status: `wait for etcd-1 to start`, or `bring back etcd-1`. */
-export function formatComeBackStep(context: RuleContext): string {
+export function formatComeBackStep(context: MessageContext): string {
   const names = listSilentPods(context).map(({ name }) => name);
   if (names.length === 0) return 'bring back the members without a pod';
   const stopped = names.filter((name) => findCause(context.situation.answers?.get(name))?.kind !== 'Starting');
@@ -122,7 +122,7 @@ export function formatComeBackStep(context: RuleContext): string {
 }
 
 /** Lists the pods that did not answer, with the causes. Returns an empty string if all answered. */
-export function describeSilentPods(context: RuleContext): string {
+export function describeSilentPods(context: MessageContext): string {
   const descriptions = listSilentPods(context).map(({ name, address }) => {
     const cause = findCause(context.situation.answers?.get(name));
     return `${name}${address === null ? '' : ` at ${address}`}: ${cause === null ? 'not asked' : describeCause(cause)}`;

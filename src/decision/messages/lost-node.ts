@@ -1,13 +1,13 @@
 import type { Advice, DenialParts } from '../../text/denial.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import { findReasonToStay, isSilentOnLostNode, type ReasonToStay } from '../lost-node.ts';
-import type { RuleContext } from '../rule-context.ts';
+import type { MessageContext } from '../rule-context.ts';
 import type { TargetFacts } from '../situation.ts';
 
 const OUT_OF_SERVICE_TAINT = 'node.kubernetes.io/out-of-service=nodeshutdown:NoExecute';
 
 /** Returns what a denial says about the target's lost node, and the ways on. Both are empty for any other target. */
-export function describeLostNode(context: RuleContext): Pick<DenialParts, 'why' | 'next'> {
+export function describeLostNode(context: MessageContext): Pick<DenialParts, 'why' | 'next'> {
   const { target } = context.situation;
   const { node, isNodeUnread } = target;
   if (node === undefined) return { why: [], next: [] };

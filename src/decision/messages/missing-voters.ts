@@ -1,5 +1,5 @@
 import type { Advice } from '../../text/denial.ts';
-import { countRequiredVoters, type RuleContext } from '../rule-context.ts';
+import { countRequiredVoters, type MessageContext } from '../rule-context.ts';
 import { isLeader, getMemberName, type MemberView } from '../cluster-view.ts';
 import { describeHealthProblem } from './causes.ts';
 import { formatGuardCommand, formatSuspendCommand } from './guard-command.ts';
@@ -37,7 +37,7 @@ interface MissingVoters {
 }
 
 /** Describes the voters, other than the one to be deleted, that don't count towards the quorum. */
-export function describeMissingVoters(context: RuleContext): MissingVoters {
+export function describeMissingVoters(context: MessageContext): MissingVoters {
   const members = (context.view?.members ?? []).filter(
     (item) => !item.learner && item.id !== context.memberId && !context.remainingHealthyVoters.includes(item),
   );
@@ -51,7 +51,7 @@ export function describeMissingVoters(context: RuleContext): MissingVoters {
 }
 
 /** Offers a way out while a tool removes etcd pod by pod: the pod that went first will never be healthy again. */
-function listRemovalAdvice({ guard, situation }: RuleContext): readonly Advice[] {
+function listRemovalAdvice({ guard, situation }: MessageContext): readonly Advice[] {
   if (guard?.wasJustHealthy === true) return [];
   const pod = situation.pods.find(({ goesForGood }) => goesForGood);
   const text = `no controller makes ${pod?.name} anew. If etcd is being removed, suspend the EtcdGuard (it then checks nothing)`;
@@ -59,7 +59,7 @@ function listRemovalAdvice({ guard, situation }: RuleContext): readonly Advice[]
 }
 
 /** Describes a StatefulSet's `Recreate` update that is stuck halfway, so waiting won't help. Null if there is none. */
-function describeStalledRecreate(members: readonly MemberView[], { guard }: RuleContext): MissingVoters | null {
+function describeStalledRecreate(members: readonly MemberView[], { guard }: MessageContext): MissingVoters | null {
   const set = guard?.statefulSets?.find(({ isRecreating }) => isRecreating);
   if (guard === null || set === undefined || members.length === 0) return null;
   const patch = `'{"spec":{"updateStrategy":{"type":"RollingUpdate"}}}'`;
@@ -78,7 +78,7 @@ function describeStalledRecreate(members: readonly MemberView[], { guard }: Rule
   };
 }
 
-function describeVoters(members: readonly MemberView[], context: RuleContext): MissingVoters {
+function describeVoters(members: readonly MemberView[], context: MessageContext): MissingVoters {
   const descriptions = members
     .slice(0, MAX_NAMES_SHOWN)
     .map(
@@ -107,7 +107,7 @@ function describeVoters(members: readonly MemberView[], context: RuleContext): M
 }
 
 /** Describes a member whose stand-in was evicted by a drain. Returns null for any other member. */
-function describeDrainedMember(member: MemberView, context: RuleContext): MissingVoter | null {
+function describeDrainedMember(member: MemberView, context: MessageContext): MissingVoter | null {
   if (context.guard?.membersRunOnNodes !== true) return null;
   const standIns = context.situation.pods.filter(({ name }) => getCandidatePods(member, context).includes(name));
   if (standIns.some(({ pending, terminating }) => pending !== true && !terminating)) return null;
@@ -119,7 +119,7 @@ function describeDrainedMember(member: MemberView, context: RuleContext): Missin
 }
 
 /** Describes a member whose pod is terminating or reserved. Returns null for any other member. */
-function describeDisruptedMember(member: MemberView, { situation }: RuleContext): MissingVoter | null {
+function describeDisruptedMember(member: MemberView, { situation }: MessageContext): MissingVoter | null {
   if (!member.isDisrupted) return null;
   const name = getMemberName(member);
   const retry = `retry once ${name} is healthy again`;
@@ -139,7 +139,7 @@ function describeDisruptedMember(member: MemberView, { situation }: RuleContext)
   };
 }
 
-function describeMemberWithoutPod(member: MemberView, context: RuleContext): MissingVoter | null {
+function describeMemberWithoutPod(member: MemberView, context: MessageContext): MissingVoter | null {
   if (member.pods.length > 0) return null;
   const name = getMemberName(member);
   const candidatePods = getCandidatePods(member, context);
@@ -157,7 +157,7 @@ function describeMemberWithoutPod(member: MemberView, context: RuleContext): Mis
 }
 
 /** Describes a voter whose pod was there a moment ago. Returns null for any other voter without a pod. */
-function describeDeletedMember({ id, name }: MemberView, { guard, view }: RuleContext): MissingVoter | null {
+function describeDeletedMember({ id, name }: MemberView, { guard, view }: MessageContext): MissingVoter | null {
   // The leader is running somewhere, and a member without a name has never started.
   if (guard?.wasJustHealthy !== true || isLeader(view, id) || name === '') return null;
   return {
@@ -171,7 +171,7 @@ function describeDeletedMember({ id, name }: MemberView, { guard, view }: RuleCo
  * Describes a voter that matches none of the EtcdGuard's pods. Only the user can know whether its pod will be
  * recreated.
  */
-function describeUnselectedMember(member: MemberView, context: RuleContext): MissingVoter {
+function describeUnselectedMember(member: MemberView, context: MessageContext): MissingVoter {
   const name = getMemberName(member);
   const [verb, settings] =
     context.guard?.podsFrom === 'addresses' ? ['names', 'addresses'] : ['selects', "selector and the pods' labels"];
@@ -187,7 +187,7 @@ function describeUnselectedMember(member: MemberView, context: RuleContext): Mis
  * Returns a warning if the leader matches none of the EtcdGuard's pods, and otherwise an empty string. The likely cause
  * is that the leader's pod exists but the EtcdGuard does not select it.
  */
-export function describeLeaderWithoutPod(context: RuleContext): string {
+export function describeLeaderWithoutPod(context: MessageContext): string {
   const leader = context.view?.members.find(({ id }) => isLeader(context.view, id));
   if (leader === undefined || getCandidatePods(leader, context).length > 0) return '';
   const { cause, next } = describeUnselectedMember(leader, context);
@@ -195,14 +195,14 @@ export function describeLeaderWithoutPod(context: RuleContext): string {
 }
 
 /** Returns the member's pods or, if it has none, the silent pods that could be running it. */
-function getCandidatePods({ id, pods }: MemberView, { situation, view }: RuleContext): readonly string[] {
+function getCandidatePods({ id, pods }: MemberView, { situation, view }: MessageContext): readonly string[] {
   if (pods.length > 0) return pods;
   const podNames = situation.pods.map(({ name }) => name);
   return podNames.filter((name) => view?.candidateMemberIds(name).includes(id));
 }
 
 /** Describes a member that is silent or unhealthy, or that is healthy but would lose its data with its pod. */
-function describeUnhealthyMember(member: MemberView, context: RuleContext): MissingVoter {
+function describeUnhealthyMember(member: MemberView, context: MessageContext): MissingVoter {
   const name = getMemberName(member);
   if (member.health === 'Unknown') return describeUnheardMember(member, context);
   if (member.health === 'Unhealthy') {
@@ -214,7 +214,7 @@ function describeUnhealthyMember(member: MemberView, context: RuleContext): Miss
   return describeMemberLosingData(member, context);
 }
 
-function describeMemberLosingData(member: MemberView, { guard, situation }: RuleContext): MissingVoter {
+function describeMemberLosingData(member: MemberView, { guard, situation }: MessageContext): MissingVoter {
   const name = getMemberName(member);
   const { isClaimUnread, claimsOfDeletedOwner, setup } = { ...situation.pods.find((pod) => pod.name === name) };
   if (isClaimUnread)
@@ -228,7 +228,7 @@ function describeMemberLosingData(member: MemberView, { guard, situation }: Rule
 }
 
 /** A rollout begins at the highest ordinal, so it never reaches a stopped pod that its new template would mend. */
-function describeUnheardMember(member: MemberView, context: RuleContext): MissingVoter {
+function describeUnheardMember(member: MemberView, context: MessageContext): MissingVoter {
   const pod = getMemberName(member);
   const voter = describeDownMember(member, context) ?? describeSilentMember(member, context);
   const answer = context.situation.answers?.get(pod);
@@ -238,7 +238,7 @@ function describeUnheardMember(member: MemberView, context: RuleContext): Missin
 }
 
 /** Describes a silent member whose pod status shows the cause. Returns null if it does not. */
-function describeDownMember(member: MemberView, context: RuleContext): MissingVoter | null {
+function describeDownMember(member: MemberView, context: MessageContext): MissingVoter | null {
   const name = getMemberName(member);
   const { problem } = member;
   const cause = `${name} is down (${describeHealthProblem(member)})`;
@@ -258,7 +258,7 @@ function describeDownMember(member: MemberView, context: RuleContext): MissingVo
 }
 
 /** Advises on a member whose container is down. Returns null for any other member. */
-function buildContainerAdvice(member: MemberView, context: RuleContext): MissingVoter['next'] | null {
+function buildContainerAdvice(member: MemberView, context: MessageContext): MissingVoter['next'] | null {
   const name = getMemberName(member);
   const { problem } = member;
   if (problem?.kind === 'ContainerIdle') {
@@ -283,7 +283,7 @@ function buildContainerAdvice(member: MemberView, context: RuleContext): Missing
   return [[`see why ${name} has ended`, logs], fallbackAdvice];
 }
 
-function describeSilentMember(member: MemberView, context: RuleContext): MissingVoter {
+function describeSilentMember(member: MemberView, context: MessageContext): MissingVoter {
   const name = getMemberName(member);
   if (member.problem?.kind === 'Starting') {
     const describe = `kubectl describe pod ${name} -n ${context.situation.target.namespace}`;
@@ -300,11 +300,11 @@ function describeSilentMember(member: MemberView, context: RuleContext): Missing
   };
 }
 
-function buildBringBackAdvice(member: MemberView, context: RuleContext): Advice {
+function buildBringBackAdvice(member: MemberView, context: MessageContext): Advice {
   return [`bring ${getMemberName(member)} back${formatRetrySuffix(context)}`];
 }
 
-function buildDeleteInsteadAdvice(pod: string, { situation: { target } }: RuleContext): Advice {
+function buildDeleteInsteadAdvice(pod: string, { situation: { target } }: MessageContext): Advice {
   const command = `kubectl delete pod ${pod} -n ${target.namespace} --dry-run=server`;
   return [`to see whether ${pod} may be deleted instead`, command];
 }

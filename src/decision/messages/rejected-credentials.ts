@@ -1,5 +1,5 @@
 import type { Advice } from '../../text/denial.ts';
-import type { RuleContext } from '../rule-context.ts';
+import type { MessageContext } from '../rule-context.ts';
 import { type Answer, findCause, type Guard } from '../situation.ts';
 import { formatGuardName } from './format.ts';
 import { formatRetryCommand, formatSuspendCommand } from './guard-command.ts';
@@ -38,7 +38,7 @@ export function findSecretsAdvice(guard: Guard | undefined, answers: ReadonlyMap
  * Explains why members now reject etcd-guard's certificate or login, although connecting worked before. Returns null if
  * no member rejects these credentials, or if the connection settings might never have been right.
  */
-export function describeChangedCredentials(context: RuleContext): Change | null {
+export function describeChangedCredentials(context: MessageContext): Change | null {
   const { guard, situation } = context;
   // EtcdGuards from files (`podsFrom` is 'addresses') don't record whether they have seen a quorum, and can't be
   // suspended with kubectl.
@@ -52,7 +52,7 @@ export function describeChangedCredentials(context: RuleContext): Change | null 
   return change && { why: change.why, next: [...change.next, retry] };
 }
 
-function describeChangedLogin(guard: Guard, context: RuleContext): Change | null {
+function describeChangedLogin(guard: Guard, context: MessageContext): Change | null {
   const answers = listAnswers(context);
   if (answers.some(lacksUser)) {
     return { why: 'etcd now requires authentication.', next: [[formatCredentialsAdvice(guard)]] };
@@ -67,7 +67,7 @@ function describeChangedLogin(guard: Guard, context: RuleContext): Change | null
   };
 }
 
-function describeChangedTls(guard: Guard, context: RuleContext): Change {
+function describeChangedTls(guard: Guard, context: MessageContext): Change {
   if (listAnswers(context).some(rejectsOwnCertificate)) {
     return {
       why: "TLS worked before, but etcd now rejects etcd-guard's client certificate: it has expired, is revoked, or is from another CA.",
@@ -94,7 +94,7 @@ function describeChangedTls(guard: Guard, context: RuleContext): Change {
 }
 
 /** Returns the advice for a single member whose TLS connection with etcd-guard fails. Null for any other answer. */
-export function buildCertificateAdvice(pod: string, { guard, situation }: RuleContext): Advice | null {
+export function buildCertificateAdvice(pod: string, { guard, situation }: MessageContext): Advice | null {
   if (guard?.usesTls !== true || getRejectedSetting(situation.answers?.get(pod)) !== 'tls') return null;
   if (rejectsOwnCertificate(situation.answers?.get(pod))) {
     return [
@@ -105,12 +105,12 @@ export function buildCertificateAdvice(pod: string, { guard, situation }: RuleCo
 }
 
 /** Returns the advice for a single member that requires a user. Null for any other answer, and for guards from files. */
-export function buildCredentialsAdvice(pod: string, { guard, situation }: RuleContext): Advice | null {
+export function buildCredentialsAdvice(pod: string, { guard, situation }: MessageContext): Advice | null {
   if (guard === null || guard.podsFrom === 'addresses' || !lacksUser(situation.answers?.get(pod))) return null;
   return [formatCredentialsAdvice(guard)];
 }
 
-function listAnswers({ situation }: RuleContext): readonly Answer[] {
+function listAnswers({ situation }: MessageContext): readonly Answer[] {
   return [...(situation.answers?.values() ?? [])];
 }
 

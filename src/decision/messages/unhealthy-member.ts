@@ -1,7 +1,7 @@
 import type { Advice } from '../../text/denial.ts';
 import { findRejectedSetting } from '../cause.ts';
 import { getMemberName, type MemberView, isLeader } from '../cluster-view.ts';
-import type { RuleContext } from '../rule-context.ts';
+import type { MessageContext } from '../rule-context.ts';
 import { findCause } from '../situation.ts';
 import { formatGuardName, formatRetrySuffix } from './format.ts';
 import { buildCertificateAdvice, buildCredentialsAdvice } from './rejected-credentials.ts';
@@ -9,7 +9,7 @@ import { formatRepairLink } from './repair-page.ts';
 import { pointToReplacement } from './replace-member.ts';
 
 /** Advises on a member that answers, but is not healthy. Returns null if waiting is enough. */
-export function buildUnhealthyAdvice(member: MemberView, context: RuleContext): Advice | null {
+export function buildUnhealthyAdvice(member: MemberView, context: MessageContext): Advice | null {
   const name = getMemberName(member);
   switch (member.problem?.kind) {
     case 'Behind':
@@ -31,19 +31,19 @@ export function buildUnhealthyAdvice(member: MemberView, context: RuleContext): 
   }
 }
 
-function hasCaughtUp(member: MemberView, { guard, view, situation }: RuleContext): boolean {
+function hasCaughtUp(member: MemberView, { guard, view, situation }: MessageContext): boolean {
   const answer = situation.answers?.get(getMemberName(member));
   const followsLeader = answer?.kind === 'status' && isLeader(view, answer.leader);
   return followsLeader && Number(member.lag) < (guard?.policy.maxRaftLag ?? 0);
 }
 
-function buildCheckAdvice(pod: string, context: RuleContext): Advice {
+function buildCheckAdvice(pod: string, context: MessageContext): Advice {
   const text = `retry in a few seconds; if that lasts, check the network and the log of ${pod}`;
   return buildLogAdvice(text, pod, context);
 }
 
 /** Advises on a member that rejects the EtcdGuard's connection settings. Returns null for any other member. */
-export function buildSettingsAdvice(pod: string, context: RuleContext): Advice | null {
+export function buildSettingsAdvice(pod: string, context: MessageContext): Advice | null {
   const setting = findRejectedSetting(findCause(context.situation.answers?.get(pod)));
   if (setting === null) return null;
   return (
@@ -55,14 +55,14 @@ export function buildSettingsAdvice(pod: string, context: RuleContext): Advice |
 }
 
 /** Returns `text` with the command that prints the member's log, if the member runs in its pod. */
-export function buildLogAdvice(text: string, pod: string, { guard, situation }: RuleContext): Advice {
+export function buildLogAdvice(text: string, pod: string, { guard, situation }: MessageContext): Advice {
   return guard?.podsFrom === 'addresses' || guard?.membersRunOnNodes === true
     ? [text]
     : [text, `kubectl logs ${pod} -n ${situation.target.namespace} --all-containers --tail=50`];
 }
 
 /** Advises deleting a stopped pod that has an outdated template. Returns null for any other pod. */
-export function buildOutdatedPodAdvice(pod: string, { guard }: RuleContext): Advice | null {
+export function buildOutdatedPodAdvice(pod: string, { guard }: MessageContext): Advice | null {
   const set = guard?.statefulSets?.find(({ outdatedPods }) => outdatedPods?.includes(pod));
   if (guard === null || set?.templateUpdate === undefined) return null;
   const partition = `'{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}'`;

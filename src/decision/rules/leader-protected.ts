@@ -4,6 +4,7 @@ import {
   isConfirmedLeader,
   mustAwaitExpiry,
   hasTooFewVoters,
+  type MessageContext,
   type RuleContext,
 } from '../rule-context.ts';
 import { isEligibleForHandOff } from '../callers.ts';
@@ -162,7 +163,7 @@ export const messages: RuleMessages = {
     ),
 };
 
-function describeUnconfirmedLeader(context: RuleContext): PodDenial {
+function describeUnconfirmedLeader(context: MessageContext): PodDenial {
   const why =
     context.member?.namesItselfLeader === true
       ? `${getTargetName(context)} claims to lead ${formatClusterName(context)}, and the other voters have not confirmed another leader.`
@@ -170,7 +171,7 @@ function describeUnconfirmedLeader(context: RuleContext): PodDenial {
   return { why: [why], next: [['retry in a few seconds']] };
 }
 
-function describeConfirmedLeader(context: RuleContext): PodDenial {
+function describeConfirmedLeader(context: MessageContext): PodDenial {
   const { handOff } = context.situation;
   const { subject } = describeRequest(context);
   const leaderClause = `${subject} ${context.candidateIds.length > 1 ? 'may lead' : 'leads'} ${formatClusterName(context)}`;
@@ -201,7 +202,7 @@ function describeConfirmedLeader(context: RuleContext): PodDenial {
   return describeAnsweringLeader(context, leaderClause, handOffFailure);
 }
 
-function describeAnsweringLeader(context: RuleContext, leaderClause: string, handOffFailure: string): PodDenial {
+function describeAnsweringLeader(context: MessageContext, leaderClause: string, handOffFailure: string): PodDenial {
   if (context.view?.hasCorruptAlarmWithoutMember === true && context.guard !== null) {
     const { cause, buildAdvice } = CORRUPT_ALARM_WITHOUT_MEMBER;
     return {
@@ -231,7 +232,7 @@ function describeAnsweringLeader(context: RuleContext, leaderClause: string, han
 }
 
 /** Suggests `etcd-guard handoff`. Unlike etcdctl, it takes the certificates, keys and user from the EtcdGuard. */
-function buildHandOffAdvice(context: RuleContext): Advice {
+function buildHandOffAdvice(context: MessageContext): Advice {
   const { namespace, name } = context.situation.target;
   // The command runs in etcd-guard's pod, without a terminal for a confirmation prompt.
   const flags = context.guard?.podsFrom === 'addresses' ? '--guards FILE' : '--yes';
@@ -243,7 +244,11 @@ function buildHandOffAdvice(context: RuleContext): Advice {
  * Suggests an eviction, which needs access only to pods, not to etcd. Returns null if an eviction
  * would be denied too.
  */
-function buildEvictionAdvice({ guard, targetReservation, situation: { request, target } }: RuleContext): Advice | null {
+function buildEvictionAdvice({
+  guard,
+  targetReservation,
+  situation: { request, target },
+}: MessageContext): Advice | null {
   if (guard === null || targetReservation !== null) return null;
   const evictionGetsHandOff = isEligibleForHandOff(guard.policy, 'eviction', request.user);
   // If this request was already eligible for a hand-off, an eviction would fail in the same way.

@@ -1,4 +1,4 @@
-import { hasNeverSeenQuorum, type RuleContext } from '../rule-context.ts';
+import { hasNeverSeenQuorum, type MessageContext } from '../rule-context.ts';
 import { formatClusterName, formatGuardName, formatNames, getTargetName } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
@@ -36,7 +36,7 @@ export const messages: RuleMessages = {
       : `${getTargetName(context)} has no sign of etcd, and EtcdGuard ${formatGuardName(context)} has never seen one.`,
 };
 
-function formatMemberPods({ view }: RuleContext): string {
+function formatMemberPods({ view }: MessageContext): string {
   const memberPods = (view?.members ?? []).flatMap((member) => member.pods.slice(0, 1)).sort();
   return memberPods.length === 0 ? '' : ` (its members are ${formatNames(memberPods)})`;
 }

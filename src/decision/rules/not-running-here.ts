@@ -1,4 +1,4 @@
-import { losesVolume, type RuleContext } from '../rule-context.ts';
+import { losesVolume, type MessageContext, type RuleContext } from '../rule-context.ts';
 import { getTargetName } from '../messages/format.ts';
 import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.ts';
 
@@ -45,7 +45,7 @@ export const messages: RuleMessages = {
   message: (context) => `${getTargetName(context)} ${describeCause(context)}: deleting it stops no etcd member.`,
 };
 
-function describeCause({ situation: { target } }: RuleContext): string {
+function describeCause({ situation: { target } }: MessageContext): string {
   if (target.mirror) return 'is the mirror of a static pod';
   return target.unscheduled ? 'has never been scheduled' : 'has ended, and its member does not answer';
 }

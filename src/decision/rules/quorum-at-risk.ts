@@ -4,7 +4,7 @@ import {
   mustAwaitExpiry,
   hasTooFewVoters,
   isBelowExpectedQuorum,
-  type RuleContext,
+  type MessageContext,
 } from '../rule-context.ts';
 import { dependsOnLaggingVoters, buildProofStep } from '../proof.ts';
 import type { DataRetention, Reservation } from '../situation.ts';
@@ -86,7 +86,7 @@ export const messages: RuleMessages = {
   warnings: (context) => [`${describeQuorumLoss(context)} (policy quorum: Warn).`],
 };
 
-function describeRequiredVoter(context: RuleContext): PodDenial {
+function describeRequiredVoter(context: MessageContext): PodDenial {
   const { subject, name } = describeRequest(context);
   const { cause, isTransient = false, ...advice } = describeVoterShortage(context);
   const summary = `${subject} ${describeRestriction(context, { isTransient })}: ${cause}.`;
@@ -94,7 +94,7 @@ function describeRequiredVoter(context: RuleContext): PodDenial {
   return { ...advice, why: [summary, consequence] };
 }
 
-function describeUnusedReservation(context: RuleContext, reservation: Reservation): PodDenial {
+function describeUnusedReservation(context: MessageContext, reservation: Reservation): PodDenial {
   const { request, target } = context.situation;
   const retry = `retry ${formatReservationExpiry(reservation)}`;
   if (request.restart === true) {
@@ -112,7 +112,7 @@ function describeUnusedReservation(context: RuleContext, reservation: Reservatio
   };
 }
 
-function describeQuorumLoss(context: RuleContext): string {
+function describeQuorumLoss(context: MessageContext): string {
   if (isOnlyVoter(context)) {
     return `${getTargetName(context)} is the only voter of ${formatClusterName(context)}: ${describeOnlyVoterLoss(context.situation.target.data)}`;
   }

@@ -1,7 +1,7 @@
 import type { DenialReason } from '../denial-reasons.ts';
-import type { RuleContext } from '../rule-context.ts';
-import type { ClusterView } from '../cluster-view.ts';
-import type { Answer, Reason } from '../situation.ts';
+import type { MessageContext, RuleContext } from '../rule-context.ts';
+import type { ViewForRules } from '../cluster-view.ts';
+import type { AnswerForRules, Reason } from '../situation.ts';
 import type { Allow, QueryStep, Deny, HandOffStep, ProofStep } from '../verdict.ts';
 
 /**
@@ -27,11 +27,11 @@ export type AllowOutcome = Pick<Allow, 'kind' | 'reason' | 'reserve' | 'successo
  * built with `formatPodDenial`.
  */
 export interface RuleMessages {
-  readonly message: (context: RuleContext) => string;
+  readonly message: (context: MessageContext) => string;
   /** Replaces `message` when a request would be denied, but the EtcdGuard's policy allows it. */
-  readonly allowedByPolicyMessage?: (context: RuleContext) => string;
+  readonly allowedByPolicyMessage?: (context: MessageContext) => string;
   /** The warnings for an allowed request. Each must fit the 256-character limit for warnings. */
-  readonly warnings?: (context: RuleContext) => readonly string[];
+  readonly warnings?: (context: MessageContext) => readonly string[];
 }
 
 export function allow(reason: Reason, { reserve }: Pick<Allow, 'reserve'>): AllowOutcome {
@@ -48,7 +48,7 @@ export function deny(reason: DenialReason): RuleResult {
  */
 export function evaluateAfterQuery(
   context: RuleContext,
-  applies: (context: RuleContext & { readonly view: ClusterView; readonly answer: Answer }) => boolean,
+  applies: (context: RuleContext & { readonly view: ViewForRules; readonly answer: AnswerForRules }) => boolean,
 ): boolean | QueryStep {
   const { view, answer } = context;
   if (view === null || answer === null) {

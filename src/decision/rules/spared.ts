@@ -1,4 +1,4 @@
-import { isConfirmedLeader, countRequiredVoters, type RuleContext } from '../rule-context.ts';
+import { isConfirmedLeader, countRequiredVoters, type MessageContext } from '../rule-context.ts';
 import {
   formatClusterSummary,
   formatHealthyVoterCount,
@@ -30,7 +30,7 @@ export const messages: RuleMessages = {
 };
 
 /** Describes the target's role. The target can be the leader in a dry run, where leadership is not really moved. */
-function describeRole(context: RuleContext): string {
+function describeRole(context: MessageContext): string {
   if (isConfirmedLeader(context)) return `leads ${formatClusterName(context)} but would transfer leadership first`;
   return `follows in ${formatClusterName(context)}`;
 }

@@ -5,6 +5,7 @@ import {
   findLastCopyRisk,
   hasNeverSeenQuorum,
   losesVolume,
+  type MessageContext,
   type RuleContext,
 } from '../rule-context.ts';
 import { canMoveFromLostNode } from '../lost-node.ts';
@@ -184,7 +185,7 @@ export const messages: RuleMessages = {
   warnings: (context) => [describeUnverifiedAllow(context)],
 };
 
-function describeAllowByPolicy(context: RuleContext): string {
+function describeAllowByPolicy(context: MessageContext): string {
   const allowed = `${getTargetName(context)} is allowed by policy`;
   const doubt = describeDoubt(context);
   if (isHangingOnlyVoter(context))
@@ -194,7 +195,7 @@ function describeAllowByPolicy(context: RuleContext): string {
   return `${allowed} (unknown: ${context.guard?.policy.unknown}), although ${formatClusterName(context)} could not be checked: ${doubt}.${describeNotInForce(context)}`;
 }
 
-function describeUnverifiedAllow(context: RuleContext): string {
+function describeUnverifiedAllow(context: MessageContext): string {
   const { name, data } = context.situation.target;
   const loss = describeOnlyVoterLoss(data);
   if (mayLeaveOneOfSeveralClusters(context)) {
@@ -210,7 +211,7 @@ function describeUnverifiedAllow(context: RuleContext): string {
     : `EtcdGuard ${formatGuardName(context)} is not enforcing yet: it has never reached a quorum, so ${getTargetName(context)} is deleted without a check. kubectl describe etcdguard -n ${context.guard?.namespace} ${context.guard?.name} says why.`;
 }
 
-function describeLastCopy(context: RuleContext): PodDenial | null {
+function describeLastCopy(context: MessageContext): PodDenial | null {
   const risk = findLastCopyRisk(context);
   if (risk === null || context.guard === null) return null;
   const summary = `${getTargetName(context)} may hold the last good copy of ${formatClusterName(context)}: ${risk.cause}.`;
@@ -225,7 +226,7 @@ function describeLastCopy(context: RuleContext): PodDenial | null {
  * Describes the case where no member answers etcd's Status RPC: etcd is down or the connection settings are wrong.
  * Returns null in any other case.
  */
-function describeUnreachable(context: RuleContext): PodDenial | null {
+function describeUnreachable(context: MessageContext): PodDenial | null {
   const { obstacle: currentObstacle, answers, pods } = context.situation;
   const allAnswers = [...(answers?.values() ?? [])];
   const causes = allAnswers.flatMap((answer) => (answer.kind === 'status' ? [] : describeCause(answer.cause)));
@@ -244,11 +245,11 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
   };
 }
 
-function formatStaysSuffix({ situation: { isAuditMode, target } }: RuleContext): string {
+function formatStaysSuffix({ situation: { isAuditMode, target } }: MessageContext): string {
   return isAuditMode ? '' : `, so ${target.name} stays`;
 }
 
-function findHangingAdvice(context: RuleContext): Advice | null {
+function findHangingAdvice(context: MessageContext): Advice | null {
   // A member that waits for missing peers looks like one that hangs.
   if (findMissingPodsAdvice(context.situation) !== undefined) return null;
   const text =
@@ -257,25 +258,25 @@ function findHangingAdvice(context: RuleContext): Advice | null {
 }
 
 /** Replaces the advice if there is no member list because members reject etcd-guard's certificate or login. */
-function withCredentialsAdvice(denial: PodDenial, context: RuleContext): PodDenial {
+function withCredentialsAdvice(denial: PodDenial, context: MessageContext): PodDenial {
   const isMemberListMissing = context.view?.memberListState === 'no-quorum' && context.situation.obstacle === null;
   const change = isMemberListMissing ? describeChangedCredentials(context) : null;
   return change === null ? denial : { ...denial, why: [...denial.why, change.why], next: change.next };
 }
 
-function describeUnverifiedDenial(context: RuleContext): PodDenial {
+function describeUnverifiedDenial(context: MessageContext): PodDenial {
   const summary = `Can't tell whether ${formatClusterName(context)} can spare ${getTargetName(context)}: ${describeDoubt(context)}.`;
   return { why: [summary, describeDataAtRisk(context)], next: suggestNextSteps(context) };
 }
 
-function describeNotInForce(context: RuleContext): string {
+function describeNotInForce(context: MessageContext): string {
   if (context.guard?.policy.unknown === 'Allow') return '';
   const isConnected = context.view?.memberListState === 'conflicting';
   const verb = context.situation.isAuditMode ? 'report' : 'deny';
   return ` EtcdGuard ${formatGuardName(context)} will ${verb} such requests once it has seen a quorum${isConnected ? '' : ': check spec.members'}.`;
 }
 
-function describeDoubt(context: RuleContext): string {
+function describeDoubt(context: MessageContext): string {
   return (
     describeObstacle(context) ??
     describeUnclearCluster(context) ??
@@ -283,7 +284,7 @@ function describeDoubt(context: RuleContext): string {
   );
 }
 
-function describeObstacle(context: RuleContext): string | null {
+function describeObstacle(context: MessageContext): string | null {
   const { obstacle: currentObstacle, answers } = context.situation;
   if (currentObstacle?.kind === 'OutOfTime') {
     return answers === null
@@ -294,7 +295,7 @@ function describeObstacle(context: RuleContext): string | null {
   return currentObstacle?.cause ?? null;
 }
 
-function describeUnclearCluster(context: RuleContext): string | null {
+function describeUnclearCluster(context: MessageContext): string | null {
   if (context.view?.memberListState === 'conflicting') return describeSeveralClusters(context.situation.answers).cause;
   const noAgreedList =
     context.view === null
@@ -307,7 +308,7 @@ function describeUnclearCluster(context: RuleContext): string | null {
 }
 
 /** Returns the suggested steps for the cause. */
-function suggestNextSteps(context: RuleContext): readonly Advice[] {
+function suggestNextSteps(context: MessageContext): readonly Advice[] {
   const { obstacle: currentObstacle } = context.situation;
   if (currentObstacle !== null) return [buildObstacleAdvice(currentObstacle)];
   if (context.view?.memberListState === 'conflicting')
@@ -319,13 +320,13 @@ function suggestNextSteps(context: RuleContext): readonly Advice[] {
   return suggestStepsForMembers(context);
 }
 
-function suggestStepsForMembers(context: RuleContext): readonly Advice[] {
+function suggestStepsForMembers(context: MessageContext): readonly Advice[] {
   if (context.view?.leader.kind === 'confirmed') return buildFailedProofAdvice(context);
   const elsewhere = listElsewhereAdvice(context.situation);
   if (listSilentPods(context).length === 0) return elsewhere.length > 0 ? elsewhere : buildFailedProofAdvice(context);
   return [[`${formatComeBackStep(context)}${elsewhere.length > 0 ? '' : formatRetrySuffix(context)}`], ...elsewhere];
 }
 
-function formatSilentPodsSuffix(context: RuleContext): string {
+function formatSilentPodsSuffix(context: MessageContext): string {
   return listSilentPods(context).length === 0 ? '' : ` (${describeSilentPods(context)})`;
 }
