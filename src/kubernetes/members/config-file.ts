@@ -1,6 +1,7 @@
 import type { ConfigMap } from '../../objects/kinds.ts';
 import { getOwn } from '../../text/json.ts';
 import { parseConfigFile } from '../../pods/etcd-config/config-file.ts';
+import { readDirectoryOptions } from '../../pods/etcd-config/directory-options.ts';
 import { listFileSources } from '../../pods/mounted-file.ts';
 import type { ContainerSnapshot, EtcdOptions, PodSnapshot } from '../../pods/pod.ts';
 import type { DataRetention } from '../../decision/situation.ts';
@@ -67,8 +68,7 @@ function parsePaths(text: string, { etcd }: ContainerSnapshot): Partial<EtcdOpti
   const listenClientUrls = getValue('listen-client-urls') ?? etcd.listenClientUrls;
   return {
     name: getValue('name'),
-    dataDir: getValue('data-dir'),
-    walDir: getValue('wal-dir'),
+    ...readDirectoryOptions(getValue),
     configFile: null,
     listenClientUrls,
   };

@@ -1,6 +1,7 @@
 import type { Container, Pod } from '../../objects/pod.ts';
 import { nonEmpty } from '../../text/json.ts';
 import { getCommandLine } from '../containers.ts';
+import { DIRECTORY_OPTIONS, readDirectoryOptions, type PerDirectory } from './directory-options.ts';
 import { buildEnvironment, UNKNOWN_VALUE } from './environment.ts';
 import { guessEtcdOptions, toVariableName } from './options.ts';
 import { getScriptCache } from './script-cache.ts';
@@ -9,7 +10,7 @@ import { trace } from './shell/trace.ts';
 import { hasOnlyFlags, listValues, mentionsOption, parseCommandLine } from './start-script.ts';
 
 /** The options that decide where etcd keeps its data. Null means not set. What is not certain is UNKNOWN_VALUE. */
-export type EtcdPaths = Readonly<Record<'dataDir' | 'walDir' | 'configFile', string | null>>;
+export type EtcdPaths = PerDirectory<string | null> & { readonly configFile: string | null };
 
 type Lookup = (name: string) => string | null;
 
@@ -18,8 +19,8 @@ type Lookup = (name: string) => string | null;
  * an image's entrypoint, a sourced file is trusted to keep the variables that the pod sets.
  */
 export function getEtcdPaths(container: Container, pod: Pod): EtcdPaths {
-  const find = createLookup(container, pod, ['data-dir', 'wal-dir', 'config-file']);
-  return { dataDir: find('data-dir'), walDir: find('wal-dir'), configFile: find('config-file') };
+  const find = createLookup(container, pod, [...Object.values(DIRECTORY_OPTIONS), 'config-file']);
+  return { ...readDirectoryOptions(find), configFile: find('config-file') };
 }
 
 /** Returns etcd's `--name` in the same way. The default data directory is named after it. */

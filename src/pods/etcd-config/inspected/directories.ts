@@ -1,12 +1,13 @@
 import { listCandidates, readOption, toGuess, toReading, type Reading } from '../candidates.ts';
 import { guessConfigFile, parseConfigFile } from '../config-file.ts';
+import { readDirectoryOptions, type PerDirectory } from '../directory-options.ts';
 import { isHidden } from '../environment.ts';
 import { getImageDefaults } from '../image-defaults.ts';
 import { toContainer, type InspectedContainer } from './container.ts';
 import { findStatedFlag } from './options.ts';
 import { readStartScripts } from './scripts.ts';
 
-export type Directories = Readonly<Record<'dataDir' | 'walDir', Reading>>;
+export type Directories = PerDirectory<Reading>;
 
 /** Reads etcd's data and WAL directories. A config file that can't be read sets neither. */
 export async function readDirectories(inspected: InspectedContainer): Promise<Directories> {
@@ -24,7 +25,7 @@ export async function readDirectories(inspected: InspectedContainer): Promise<Di
     const isUnset = candidates.every((candidate) => candidate === null);
     return readStated(inspected, name) ?? (isCertain || isUnset ? toReading(candidates) : toGuess(candidates));
   };
-  return { dataDir: read('data-dir'), walDir: read('wal-dir') };
+  return readDirectoryOptions(read);
 }
 
 function readStated(inspected: InspectedContainer, name: string): Reading | null {
