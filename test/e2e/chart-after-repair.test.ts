@@ -94,6 +94,7 @@ class Release {
       replicas: spec.replicas,
       policy: spec.podManagementPolicy,
       strategy: spec.updateStrategy?.type,
+      partition: spec.updateStrategy?.rollingUpdate?.partition,
       whenScaled: spec.persistentVolumeClaimRetentionPolicy?.whenScaled,
       members: readVariable('ETCD_INITIAL_CLUSTER'),
       stateVariable: readVariable('ETCD_INITIAL_CLUSTER_STATE'),
@@ -205,6 +206,17 @@ const REPAIRS: readonly Repair[] = [
     repaired: { members: 'fewer' },
     withHelm3: revertsTo({ members: 'all' }),
     withHelm4: failsWith(/conflict with "kubectl-set".*ETCD_INITIAL_CLUSTER"/),
+  },
+  {
+    title: "a denial's patch of the partition",
+    installed: { partition: 2 },
+    run: (release) =>
+      release.paste(
+        `kubectl patch statefulset NAME -n NS -p '{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}'`,
+      ),
+    repaired: { partition: 0 },
+    withHelm3: revertsTo({ partition: 2 }),
+    withHelm4: failsWith(/conflict.*\.rollingUpdate\.partition/s),
   },
 ];
 

@@ -8,6 +8,10 @@ spec:
   podManagementPolicy: {{ .Values.policy }}
   updateStrategy:
     type: {{ .Values.strategy }}
+    {{- if hasKey .Values "partition" }}
+    rollingUpdate:
+      partition: {{ .Values.partition }}
+    {{- end }}
   persistentVolumeClaimRetentionPolicy:
     whenScaled: {{ .Values.whenScaled }}
   selector:
