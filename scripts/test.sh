@@ -28,7 +28,7 @@
 # The first run takes a few minutes longer: it fetches npm packages, etcd, Kubernetes, Helm and ShellCheck.
 # macOS has no kube-controller-manager, so `main` and most of `e2e` are left out there.
 # `ci` also needs Prometheus and strace (installed as root, otherwise it names the packages), and `all`
-# Chromium, some shells, an older Kubernetes and other releases of Node.
+# Chromium, some shells, an older Kubernetes, both major versions of Helm and other releases of Node.
 #
 # The last line counts the tests. With CI set, a missing program is a failure. Without CI, the tests
 # that need it are left out, each with a notice. FUZZ_SEED=random gives the random tests a new seed.
@@ -298,12 +298,14 @@ run_demo() {
   run_step 'demo without Kubernetes' scripts/demo.sh --no-kubernetes
 }
 
-# The demo falls back to running without Kubernetes, so check that it really used kubectl.
+# The demo falls back to running without Kubernetes, so check that it really used kubectl. The same goes
+# for Prometheus.
 run_demo_with_kubernetes() {
   local out="$logs/demo.out"
   scripts/demo.sh | tee "$out" &&
     grep -q '^\$ kubectl delete pod' "$out" &&
-    grep -Eq '^etcd +etcd-[0-9] +3/3 ' "$out"
+    grep -Eq '^etcd +etcd-[0-9] +3/3 ' "$out" &&
+    grep -q 'in Prometheus$' "$out"
 }
 
 # Takes minutes, so its output is shown as it comes.
