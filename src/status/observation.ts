@@ -11,7 +11,7 @@ import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import type { NamespacedName } from '../kubernetes/guards/names.ts';
 import type { RoundResult, ClusterStatus } from './cluster-status.ts';
 import { checkByReadsIfInDoubt } from './check-by-reads.ts';
-import { isSkippedByDrain } from './drain.ts';
+import { isSkippedByDrain, isVerifiedAllow, simulateDrain, type ReviewedPod } from './drain.ts';
 import {
   isConclusive,
   reviewLocally,
@@ -58,7 +58,7 @@ export interface PodVerdict extends BriefVerdict {
   readonly pod: string;
   /** The name of the pod's node. Null if the pod is not scheduled or its node is unknown. */
   readonly node: string | null;
-  /** The verdict on an eviction during a drain. Null if a drain leaves the pod on its node. */
+  /** The verdict on its eviction when its whole node is drained. Null if a drain leaves the pod on its node. */
   readonly drain: BriefVerdict | null;
   readonly terminating: boolean;
   /** True if the pod has an active reservation. */
@@ -80,16 +80,21 @@ export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'b
   readonly statefulSets?: RoundResult['statefulSets'];
 }
 
+interface ObserveOptions extends DryRunOptions {
+  /** Saves reviews for a caller that doesn't show `drain`, which then ignores the other members on a pod's node. */
+  readonly judgesPodsAlone?: true;
+}
+
 /**
  * Asks etcd and dry-runs the deletion of each pod. The result is for display only; a review reads
  * everything again. A member counts as not answering if a review with `timeoutMs` would not have
  * waited for it.
  */
-export async function observe(snapshot: GuardSnapshot, dryRunOptions: DryRunOptions): Promise<Observation> {
-  const { cluster, buildStatus, pods: selectedPods, readDirectoryNotes: _, ...rest } = snapshot;
+export async function observe(snapshot: GuardSnapshot, dryRunOptions: ObserveOptions): Promise<Observation> {
+  const { cluster, buildStatus, pods: _pods, readDirectoryNotes: _, ...rest } = snapshot;
   const [roundResult, pods] = await Promise.all([
     cluster.failure === undefined ? askMembers(cluster, dryRunOptions.timeoutMs) : null,
-    Promise.all(selectedPods.map((pod) => dryRunVerdicts(pod, snapshot, dryRunOptions))),
+    dryRunPods(snapshot, dryRunOptions),
   ]);
   return {
     ...rest,
@@ -124,33 +129,71 @@ export async function askMembers(
   };
 }
 
+/** A pod's verdicts if no other pod goes. `dryRun` is the result for its eviction. */
+interface PodJudgedAlone extends ReviewedPod {
+  readonly verdict: PodVerdict;
+}
+
+async function dryRunPods(snapshot: GuardSnapshot, options: ObserveOptions): Promise<readonly PodVerdict[]> {
+  const pods = await Promise.all(snapshot.pods.map((pod) => dryRunVerdicts(pod, snapshot, options)));
+  if (options.judgesPodsAlone) return pods.map(({ verdict }) => verdict);
+  const evicted = pods.filter(({ verdict }) => verdict.node !== null && verdict.drain !== null);
+  const nodes = [...Map.groupBy(evicted, ({ verdict }) => verdict.node).values()];
+  const denials = await Promise.all(nodes.map((onNode) => listDenialsDuringDrain(onNode, options)));
+  const denialByPod = new Map(denials.flat());
+  return pods.map(({ verdict }) => ({ ...verdict, drain: denialByPod.get(verdict.pod) ?? verdict.drain }));
+}
+
+/** Returns the pods of one node that may be evicted alone, but not after the others, each with its denial. */
+async function listDenialsDuringDrain(
+  pods: readonly PodJudgedAlone[],
+  options: DryRunOptions,
+): Promise<readonly (readonly [pod: string, denial: BriefVerdict])[]> {
+  const drained = await simulateDrain(pods, options);
+  const first = drained.find(({ dryRun }) => isVerifiedAllow(dryRun));
+  return drained.flatMap(({ pod, verdict, dryRun: { decision, reason, message } }) => {
+    if (first === undefined || decision === 'allow' || verdict.drain?.decision === 'deny') return [];
+    const denial: BriefVerdict =
+      reason === 'Unverifiable'
+        ? { decision, reason, message }
+        : {
+            decision,
+            reason: 'QuorumAtRisk',
+            message: `${pod.name} would have to wait until ${first.pod.name} is healthy on another node.`,
+          };
+    return [[pod.name, denial]];
+  });
+}
+
 /** Dry-runs the deletion of the pod, and also its eviction if that might get a different verdict. */
 async function dryRunVerdicts(
   pod: PodSnapshot,
-  { cluster: { reservations }, protectionGap }: GuardSnapshot,
+  { cluster: { guard, reservations }, protectionGap }: GuardSnapshot,
   dryRunOptions: DryRunOptions,
-): Promise<PodVerdict> {
+): Promise<PodJudgedAlone> {
   const { name, nodeName, terminating } = pod;
   const dryRun = async (operation: Operation) => {
     const result = await reviewLocally(pod, operation, dryRunOptions);
     // If `protectionGap` lists individual pods, only their deletes bypass the webhook; their evictions are reviewed.
     const isReviewed = operation === 'eviction' && protectionGap?.pods !== undefined;
-    const { decision, reason, message } = isReviewed ? result : overrideIfUnprotected(result, name, protectionGap);
-    return { result, verdict: { decision, reason: reason ?? result.reason, message } };
+    const effective = isReviewed ? result : overrideIfUnprotected(result, name, protectionGap);
+    const { decision, reason, message } = effective;
+    return { result, effective, verdict: { decision, reason: reason ?? result.reason, message } };
   };
-  const { result, verdict } = await dryRun('delete');
+  const deletion = await dryRun('delete');
   // These are the only cases in which a delete and an eviction get different verdicts.
-  const mayDiffer = result.reason === 'LeaderProtected' || protectionGap?.pods?.includes(name);
-  const evictionVerdict = mayDiffer && nodeName !== null ? (await dryRun('eviction')).verdict : verdict;
-  return {
+  const mayDiffer = deletion.result.reason === 'LeaderProtected' || protectionGap?.pods?.includes(name);
+  const eviction = mayDiffer && nodeName !== null ? await dryRun('eviction') : deletion;
+  const verdict = {
     pod: name,
     node: nodeName,
-    drain: isSkippedByDrain(pod) ? null : evictionVerdict,
-    ...verdict,
+    drain: isSkippedByDrain(pod) ? null : eviction.verdict,
+    ...deletion.verdict,
     terminating,
     reserved: reservations.some((reservation) => reservation.pod === name),
-    conclusive: isConclusive(result),
+    conclusive: isConclusive(deletion.result),
   };
+  return { pod, guard: guard.name, dryRun: eviction.effective, verdict };
 }
 
 /** Describes a member's answer in a few words. */

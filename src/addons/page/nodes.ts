@@ -30,18 +30,10 @@ export function groupByNode(observations: readonly Observation[]): readonly Node
     .toSorted((a, b) => compareNames(a.node, b.node));
 }
 
-/** Each pod was judged alone, but a drain also takes the other members on its node. */
-function listEvictions({ guard, pods, status }: Observation) {
-  const spared = pods.filter(({ drain, reserved }) => drain?.reason === 'Spared' && !reserved);
-  const limit = guard.policy.quorum === 'Warn' ? Infinity : Math.max(1, status.disruptionsAllowed);
-  return pods.flatMap(({ pod, node, drain }) => {
-    if (node === null || drain === null) return [];
-    const together = spared.filter((other) => other.node === node).map((other) => other.pod);
-    const message = `${pod} would have to wait until ${together[0]} is healthy on another node.`;
-    const verdict: BriefVerdict =
-      together.indexOf(pod) < limit ? drain : { decision: 'deny', reason: 'QuorumAtRisk', message };
-    return [{ node, podVerdict: { guard: toObjectKey(guard), pod, ...verdict } }];
-  });
+function listEvictions({ guard, pods }: Observation) {
+  return pods.flatMap(({ pod, node, drain }) =>
+    node === null || drain === null ? [] : [{ node, podVerdict: { guard: toObjectKey(guard), pod, ...drain } }],
+  );
 }
 
 /** The most nodes that the table shows. Further nodes appear only in `/api/status`. */

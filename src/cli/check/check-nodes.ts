@@ -1,6 +1,12 @@
 import type { ConfigOf } from '../options.ts';
-import { withAssumedDeletions, planDrainBatches, isSkippedByDrain } from '../../status/drain.ts';
-import { type DryRunResult, reviewLocally } from '../../status/dry-run.ts';
+import {
+  isSkippedByDrain,
+  planDrainBatches,
+  reviewAfterEvictions,
+  runsLeader,
+  simulateDrain,
+} from '../../status/drain.ts';
+import type { DryRunResult } from '../../status/dry-run.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { toSingleLine, stripControlCharacters } from '../../text/sanitize.ts';
 import { defineCommand } from '../command.ts';
@@ -121,10 +127,7 @@ interface CheckedNode {
 
 type DrainContext = Pick<DryRunRequest, 'guards' | 'via' | 'printNote'>;
 
-/**
- * Checks the eviction of each etcd pod on the node. If one member may be evicted, the next member of the same cluster
- * is checked as if the first had already been evicted.
- */
+/** Checks the eviction of each etcd pod on the node; see `simulateDrain`. */
 export async function checkNode(
   node: string,
   { pods: etcdPods, hasMemberWithoutPod }: NodeContents,
@@ -139,48 +142,22 @@ export async function checkNode(
       return result === null ? [] : [{ ...etcdPod, dryRun: result }];
     }),
   );
-  const sorted = individualResults.flat().toSorted((a, b) => Number(isLeader(a)) - Number(isLeader(b)));
-  const pods: CheckedPod[] = [];
-  for (const pod of sorted) pods.push({ ...pod, dryRun: await checkAfterEvictions(pods, pod, context) });
+  const pods = await simulateDrain(individualResults.flat(), { source: context.guards.source });
   const decision = hasMemberWithoutPod ? 'unknown' : getWorstResult(pods);
-  return { node, pods, hasMemberWithoutPod, decision, hostsLeader: pods.some(isLeader) };
+  return { node, pods, hasMemberWithoutPod, decision, hostsLeader: pods.some(runsLeader) };
 }
 
 /** Groups the nodes that can be drained now into batches; see `planDrainBatches`. */
 export function planDrainOrder(nodes: readonly CheckedNode[], context: DrainContext): Promise<DrainOrder> {
+  const { source } = context.guards;
   const drainable = nodes.filter(({ decision }) => decision === 'allow');
   return planDrainBatches(drainable, async (node, sameBatch) => {
     const evicted = sameBatch.flatMap(({ pods }) => pods);
     for (const pod of node.pods) {
-      if (toCheckResult(await checkAfterEvictions(evicted, pod, context)) !== 'allow') return false;
+      if (toCheckResult(await reviewAfterEvictions(evicted, pod, { source })) !== 'allow') return false;
       evicted.push(pod);
     }
     return true;
-  });
-}
-
-/**
- * Returns the verdict for a pod, assuming that its peers were evicted first. Its peers are the pods in `others` that
- * belong to the same cluster and may be evicted. The API server cannot simulate those evictions. So if the pod has such
- * peers, an allow that came through the API server becomes a denial.
- */
-async function checkAfterEvictions(
-  others: readonly CheckedPod[],
-  etcdPod: CheckedPod,
-  { guards }: DrainContext,
-): Promise<DryRunResult> {
-  const { pod, dryRun } = etcdPod;
-  const evictedPeers = others
-    .filter((other) => isSameCluster(other, etcdPod) && toCheckResult(other.dryRun) === 'allow')
-    .map((other) => other.pod);
-  const [first] = evictedPeers;
-  if (first === undefined || toCheckResult(dryRun) !== 'allow') return dryRun;
-  if (dryRun.via === 'webhook') {
-    const message = `${pod.name} can be evicted now, but possibly not after ${first.name} has been evicted. That can't be checked from here.`;
-    return { ...dryRun, decision: 'deny', reason: 'QuorumAtRisk', message };
-  }
-  return reviewLocally(pod, 'eviction', {
-    source: withAssumedDeletions(guards.source, evictedPeers),
   });
 }
 
@@ -199,19 +176,6 @@ function buildNotEvictedResult({ name, mirror }: PodSnapshot): DryRunResult {
     view: null,
     via: 'direct',
   };
-}
-
-function isSameCluster(etcdPod: EtcdPod, other: EtcdPod): boolean {
-  return etcdPod.guard !== null && etcdPod.guard === other.guard && etcdPod.pod.namespace === other.pod.namespace;
-}
-
-/**
- * True if the pod runs the leader. A dry run shows this by planning a hand-off, or by a `LeaderProtected` denial. If
- * this process did not query the members (`view` is null), the EtcdGuard's status is consulted instead of the denial.
- */
-function isLeader({ dryRun, isRecordedLeader }: CheckedPod): boolean {
-  if (dryRun.view === null) return isRecordedLeader || dryRun.successor !== undefined;
-  return dryRun.successor !== undefined || dryRun.reason === 'LeaderProtected';
 }
 
 function getWorstResult(pods: readonly CheckedPod[]): CheckResult {

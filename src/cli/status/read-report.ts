@@ -117,7 +117,7 @@ async function readFromEtcd(
   { guardAccess, via, timeoutMs }: ReadContext,
 ): Promise<GuardReport> {
   const mode = getRecordedMode(parseGuardStatus(snapshot.object)) ?? 'enforce';
-  const observation = await observe(snapshot, { source: guardAccess.source, timeoutMs, mode });
+  const observation = await observe(snapshot, { source: guardAccess.source, timeoutMs, mode, judgesPodsAlone: true });
   if (via !== 'auto' || !isUnreachable(observation) || !hasRecordedStatus(snapshot))
     return buildGuardReport(withRecordedMode(observation));
   // The members may be healthy and just unreachable from this machine, so hide the verdicts that depend on their

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { groupByNode, renderNodeTable } from '../../../src/addons/page/nodes.ts';
-import { buildObservation, type ObservationOptions } from './observations.ts';
+import { buildObservation } from './observations.ts';
 
 describe('nodes on the status page', () => {
   test('group the pods of several EtcdGuards, and take the most severe decision', () => {
@@ -31,18 +31,6 @@ describe('nodes on the status page', () => {
     expect(table.match(/node-\d|\b(Yes|No)\b|default\/other|It is needed/g)?.join(', ')).toBe(
       'node-0, No, default/other, It is needed, node-1, Yes, node-2, Yes',
     );
-  });
-
-  test.each<[string, ObservationOptions, string]>([
-    ['three', {}, 'deny'],
-    ['five', { voters: 5 }, 'allow'],
-    ['five, of which another is down', { voters: 5, silent: [4] }, 'deny'],
-    ['five, one of them about to go', { voters: 5, reserved: [1] }, 'allow'],
-    ['three, if the policy accepts downtime', { policy: { quorum: 'Warn' } }, 'allow'],
-  ])('are judged as a whole with two voters of %s', (_, options, decision) => {
-    const observation = buildObservation(options);
-    const pods = observation.pods.slice(0, 2).map((pod) => ({ ...pod, node: 'shared' }));
-    expect(groupByNode([{ ...observation, pods }])).toMatchObject([{ node: 'shared', decision }]);
   });
 
   test('are left out when no node is known', () => {
