@@ -150,6 +150,7 @@ test('Renovate finds the releases that scripts fetch', () => {
       .map(({ groups }) => groups?.['packageName']),
   );
   const node = 'conda-forge/nodejs';
-  const fromConda = ['conda-forge/kubernetes-server', 'conda-forge/kubernetes-helm', node, node, node];
+  const helm = 'conda-forge/kubernetes-helm';
+  const fromConda = ['conda-forge/kubernetes-server', helm, helm, node, node, node];
   expect(found).toEqual([...fromConda, 'prometheus/prometheus']);
 });
