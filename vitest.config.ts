@@ -1,14 +1,9 @@
+import { globSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
 import { SEED } from './test/fakes/seed.ts';
 import { LongestFirst } from './test/harness/runner/longest-first.ts';
-import {
-  leaveOutIncomplete,
-  NEEDS_OF_MAIN_JOB,
-  NEEDS_ON_OLDEST,
-  listNeeds,
-  onOldestKubernetes,
-  POSTPONED,
-} from './test/harness/runner/parts.ts';
+import { leaveOutIncomplete, listNeeds, NEEDS_ON_OLDEST, onOldestKubernetes } from './test/harness/runner/parts.ts';
+import { FUZZ_TIMES, isInTier } from './test/harness/runner/tier.ts';
 
 // Workers inherit the number, so that the printed seed repeats the whole run.
 if (process.env['FUZZ_SEED'] === 'random') process.stderr.write(`FUZZ_SEED=${SEED}\n`);
@@ -27,8 +22,13 @@ const MODEL = [
   'test/restore/sweep.test.ts',
 ];
 
-// A file filter is not enough for `scripts/test.sh main`: the programs of all e2e files would be fetched.
-const IS_MAIN_JOB_ONLY = process.env['MAIN_JOB_ONLY'] === 'true';
+/** Returns the files of a project that belong to the chosen tier. */
+function listFiles(project: string, patterns: readonly string[]): string[] {
+  return globSync(patterns, { cwd: import.meta.dirname }).filter((file) => isInTier(project, file));
+}
+
+/** It only catches tests that hang. */
+const RANDOM_TEST_TIMEOUT_MS = 300_000 * Math.max(FUZZ_TIMES, 1);
 
 // Vitest's default leaves one processor idle, which is half of a machine with two.
 const ALL = '100%';
@@ -37,7 +37,6 @@ const SEEDED = { setupFiles: ['test/fakes/seeded-properties.ts'] };
 
 /** Settings for integration, e2e and oldest, whose tests mostly wait for real processes. */
 const PROCESSES = {
-  exclude: [...POSTPONED],
   globalSetup: ['test/harness/runner/built-program.ts'],
   // Loading the harness anew takes seconds of processor time for each file.
   isolate: false,
@@ -67,8 +66,7 @@ export default defineConfig({
           name: 'unit',
           include: ['test/**/*.test.ts'],
           exclude: ['test/integration/**', 'test/e2e/**', ...MODEL],
-          // The time limits only catch tests that hang.
-          testTimeout: 300_000,
+          testTimeout: RANDOM_TEST_TIMEOUT_MS,
           hookTimeout: 300_000,
           // A busy machine can miss the default of a second. After ten, the servers' own timeouts would hide a fault.
           expect: { poll: { timeout: 8_000 } },
@@ -79,29 +77,42 @@ export default defineConfig({
         },
       },
       {
-        test: { name: 'model', include: MODEL, testTimeout: 300_000, maxWorkers: ALL, ...SEEDED },
+        test: {
+          name: 'model',
+          include: listFiles('model', MODEL),
+          testTimeout: RANDOM_TEST_TIMEOUT_MS,
+          maxWorkers: ALL,
+          ...SEEDED,
+        },
       },
       {
         plugins: [leaveOutIncomplete(listNeeds('test/integration/'))],
         test: {
           name: 'integration',
-          include: ['test/integration/**/*.test.ts'],
+          include: listFiles('integration', ['test/integration/**/*.test.ts']),
           ...PROCESSES,
           testTimeout: 180_000,
           hookTimeout: 180_000,
         },
       },
       {
-        plugins: [leaveOutIncomplete(IS_MAIN_JOB_ONLY ? NEEDS_OF_MAIN_JOB : listNeeds('test/e2e/'))],
+        plugins: [leaveOutIncomplete(listNeeds('test/e2e/'))],
         test: {
           name: 'e2e',
-          include: IS_MAIN_JOB_ONLY ? NEEDS_OF_MAIN_JOB.map(([file]) => file) : ['test/e2e/**/*.test.ts'],
+          include: listFiles('e2e', ['test/e2e/**/*.test.ts']),
           ...KUBERNETES,
         },
       },
       {
         plugins: [leaveOutIncomplete(NEEDS_ON_OLDEST), onOldestKubernetes()],
-        test: { name: 'oldest', include: NEEDS_ON_OLDEST.map(([file]) => file), ...KUBERNETES },
+        test: {
+          name: 'oldest',
+          include: listFiles(
+            'oldest',
+            NEEDS_ON_OLDEST.map(([file]) => file),
+          ),
+          ...KUBERNETES,
+        },
       },
     ],
   },

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Fetches the programs that the chosen tests need, and runs those tests.
 #
-#   scripts/test.sh            a short run of check, unit and main
-#   scripts/test.sh ci         what CI runs for each change: all but oldest, cluster and the nightly tests
-#   scripts/test.sh all        every part, as each night; `cluster` only with --context
-#   scripts/test.sh PART...    the named parts
+#   scripts/test.sh            the tier `short`: check, unit and main (also `npm test`)
+#   scripts/test.sh ci         the tier `change`, which CI runs for each change: all parts but oldest and cluster
+#   scripts/test.sh all        the tier `nightly`: every test; `cluster` only with --context
+#   scripts/test.sh PART...    the named parts, with all their tests
 #
 #   check          format, lint, types, shell scripts
 #   audit          known vulnerabilities of dependencies
@@ -20,10 +20,14 @@
 #   cluster        scripts/e2e-cluster.sh, whose --help says how to prepare kind or minikube, and scripts/e2e-release.sh
 #
 #   --context NAME the throwaway cluster of your kubeconfig for `cluster`
+#   --shard I/N    only the I-th of N shares of the test files
 #   --help         this text
 #
-# A short run omits a few long tests, and takes a fifth of the cases of the sweeps and the larger random tests.
-# Named parts, `ci`, `all` and runs with FUZZ_SEED are never shortened.
+#   TEST_TIER         short, change or nightly. Alone it runs that tier, and with parts it limits them to that tier.
+#                     `short` omits a few long tests, and takes a fifth of the cases of sweeps and large random tests
+#   FUZZ_TIMES        a factor for the number of cases of the random tests
+#   FUZZ_SEED         their seed, or `random`. With it, the parts of `short` run at full size
+#   UPDATE_DURATIONS  if set, records how long each file took, and how many tests it has
 #
 # The first run takes a few minutes longer: it fetches npm packages, etcd, Kubernetes, Helm and ShellCheck.
 # macOS has no kube-controller-manager, so `main` and most of `e2e` are left out there.
@@ -31,7 +35,7 @@
 # Chromium, some shells, an older Kubernetes, both major versions of Helm and other releases of Node.
 #
 # The last line counts the tests. With CI set, a missing program is a failure. Without CI, the tests
-# that need it are left out, each with a notice. FUZZ_SEED=random gives the random tests a new seed.
+# that need it are left out, each with a notice.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
@@ -43,31 +47,48 @@ cd "$root"
 
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; }
 
-default_parts='check unit main'
-ci_parts='check audit unit model integration e2e chaos demo'
+short_parts='check unit main'
+change_parts='check audit unit model integration e2e chaos demo'
+nightly_parts="$change_parts oldest"
 
 parts=''
 try_cluster=''
 context=''
-export WITHOUT_NIGHTLY='' SHORT_RUN=''
+shard=''
+tier="${TEST_TIER:-}"
+
+# choose_tier TIER: adds the parts of that tier.
+choose_tier() {
+  tier="$1"
+  case "$tier" in
+    short) parts="$parts $short_parts" ;;
+    change) parts="$parts $change_parts" ;;
+    nightly) parts="$parts $nightly_parts" try_cluster=yes ;;
+  esac
+}
+
+case "$tier" in
+  '' | short | change | nightly) ;;
+  *) setup_say "TEST_TIER must be one of short, change, nightly, not \"$tier\""; exit 2 ;;
+esac
 while [ $# -gt 0 ]; do
   case "$1" in
     check | audit | unit | model | naive | integration | e2e | main | oldest | chaos | demo | cluster)
       parts="$parts $1"
       ;;
-    ci) parts="$parts $ci_parts" WITHOUT_NIGHTLY=true ;;
-    all) parts="$parts $ci_parts oldest" try_cluster=yes ;;
+    ci) choose_tier change ;;
+    all) choose_tier nightly ;;
     --context) context="${2:?--context needs a name}"; shift ;;
+    --shard) shard="${2:?--shard needs I/N}"; shift ;;
     -h | --help) usage; exit 0 ;;
     *) usage >&2; exit 2 ;;
   esac
   shift
 done
-if [ -z "$parts" ]; then
-  parts=" $default_parts"
-  # Random tests assert which outcomes they have seen. With another seed, a small sample could miss one.
-  [ -n "${FUZZ_SEED:-}" ] || export SHORT_RUN=true FUZZ_TIMES="${FUZZ_TIMES:-0.2}"
-fi
+[ -n "$parts" ] || choose_tier "${tier:-short}"
+# Random tests assert which outcomes they have seen. With another seed, a small sample could miss one.
+if [ "$tier" = short ] && [ -n "${FUZZ_SEED:-}" ]; then tier=change; fi
+export TEST_TIER="${tier:-nightly}"
 
 runs() { case "$parts " in *" $1 "*) ;; *) return 1 ;; esac; }
 
@@ -93,16 +114,14 @@ finish() {
     wait "$background_pid" || true
   fi
   [ "$failed" -eq 0 ] || code=1
-  if [ "$code" -eq 0 ]; then
-    rm -rf "$logs"
-  else
-    printf '\nlogs: %s\n' "$logs"
-  fi
+  [ "$code" -eq 0 ] || printf '\nlogs: %s\n' "$logs"
   print_summary
+  [ "$code" -ne 0 ] || rm -rf "$logs"
   exit "$code"
 }
 print_summary() {
-  local text="$passed passed, $failed failed"
+  local text="$passed passed, $failed failed" measured=("$logs"/*.measured)
+  [ ! -e "${measured[0]}" ] || node test/harness/runner/summary.ts "${measured[@]}" || true
   [ "$left_out" -eq 0 ] || text="$text, $left_out left out"
   printf '%s\n' "$text"
 }
@@ -189,7 +208,8 @@ run_suite() {
   report="${log%.log}.json"
   print_heading "$name"
   vitest run "$@" --reporter=default --reporter=json --outputFile.json="$report" \
-    </dev/null 2>&1 | tee "$log" || code=1
+    --reporter=./test/harness/runner/measuring-reporter.ts --outputFile.measurements="${log%.log}.measured" \
+    ${shard:+--shard="$shard"} </dev/null 2>&1 | tee "$log" || code=1
   counts="$(count "$report" "$code" 2>>"$log" || echo '0 1')"
   left_out=$((left_out + $(grep -c '^LEFT OUT ' "$log" || true)))
   # shellcheck disable=SC2086  # two numbers
@@ -343,14 +363,14 @@ if needs_processes; then setup_etcd || report_missing 'etcd and etcdctl'; fi
 if runs integration || runs e2e || runs oldest || runs demo; then
   setup_programs prometheus promtool || report_missing 'prometheus and promtool'
 fi
-if runs integration && [ -z "$WITHOUT_NIGHTLY" ]; then
+if runs integration && [ "$TEST_TIER" = nightly ]; then
   command -v google-chrome >/dev/null || setup_programs chromium || report_missing 'chromium'
   setup_programs tmux zsh fish || report_missing 'tmux, zsh and fish'
 fi
 if runs integration || runs e2e || runs oldest; then
   setup_programs openssl || report_missing openssl
 fi
-if { runs integration || runs e2e; } && [ -z "$WITHOUT_NIGHTLY" ]; then
+if { runs integration || runs e2e; } && [ "$TEST_TIER" = nightly ]; then
   for line in 20 22 26; do scripts/other-node.sh "$line" >/dev/null || report_missing "Node $line"; done
 fi
 if runs integration || runs e2e || runs cluster; then setup_programs jq || report_missing jq; fi
@@ -391,7 +411,10 @@ if runs chaos; then join; fi
 if runs naive && ! runs model; then run_suite naive --project=model /naive.test.ts; fi
 # Checks that are still running must not slow etcd down.
 [ -z "$background_pid" ] || renice -n 19 -g "$background_pid" >/dev/null 2>&1 || true
-if runs main && ! runs e2e; then MAIN_JOB_ONLY=true WITHOUT_NIGHTLY=true run_suite main --project=e2e; fi
+if runs main && ! runs e2e; then
+  # shellcheck disable=SC2046  # our own file names hold no blanks
+  run_suite main --project=e2e $(node -p 'require("./test/harness/runner/tier.ts").MAIN_FILES.join(" ")')
+fi
 run_projects integration e2e oldest
 [ -z "$background_pid" ] || join
 if runs audit; then run_audit; fi

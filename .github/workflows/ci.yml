@@ -1,4 +1,4 @@
-# `scripts/test.sh ci` for each change, `all` each night and for each release, and the image.
+# The tier `change` for each change, `nightly` each night and for each release, the image, and the benchmark.
 # e2e-minikube.yml has the whole cluster.
 # Actions are pinned by commit; the comment behind it names the tag, and Renovate moves both.
 name: CI
@@ -21,11 +21,31 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  # Each part should take no more than a third of the time limit.
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        tier:
+          - ${{ (github.event_name == 'schedule' || github.ref_type == 'tag') && 'nightly' || 'change' }}
+        parts:
+          - check unit
+          - model
+          - chaos demo
+          - integration
+          - e2e --shard 1/4
+          - e2e --shard 2/4
+          - e2e --shard 3/4
+          - e2e --shard 4/4
+          - oldest
+        exclude:
+          - { tier: change, parts: oldest }
+    name: ${{ matrix.parts }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 45
     env:
-      PARTS: ${{ (github.event_name == 'schedule' || github.ref_type == 'tag') && 'all' || 'ci' }}
+      TEST_TIER: ${{ matrix.tier }}
+      PARTS: ${{ matrix.parts }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -40,7 +60,7 @@ jobs:
         uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/etcd-guard
-          key: programs-${{ runner.os }}-${{ runner.arch }}-${{ env.PARTS }}-${{ hashFiles('scripts/*.sh', 'scripts/lib/*.sh') }}
+          key: programs-${{ runner.os }}-${{ runner.arch }}-${{ matrix.tier }}-${{ strategy.job-index }}-${{ hashFiles('scripts/*.sh', 'scripts/lib/*.sh', 'test/harness/programs/releases.ts') }}
       # promtool comes with prometheus, whose service would only take a port.
       - name: Install what scripts/test.sh may not install without root
         run: |
@@ -52,6 +72,30 @@ jobs:
       # CI is set here, so what can't be run is a failure.
       - name: scripts/test.sh
         run: scripts/test.sh $PARTS
+
+  # A release does not wait for it, because speed varies on a shared machine.
+  benchmark:
+    name: quick benchmark
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24.24.0
+          cache: npm
+      - name: Install etcd without starting it, and strace
+        run: |
+          printf '#!/bin/sh\nexit 101\n' | sudo install -m 755 /dev/stdin /usr/sbin/policy-rc.d
+          sudo apt-get -q update
+          sudo apt-get -q install -y --no-install-recommends etcd-server etcd-client strace
+          sudo sysctl kernel.yama.ptrace_scope=0
+      - run: npm ci
+      - run: scripts/kubernetes.sh && scripts/helm.sh && scripts/login-etcd.sh
+      - run: npm run bench -- --quick
 
   audit:
     name: known faults in dependencies

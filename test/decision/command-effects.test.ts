@@ -6,6 +6,7 @@ import { REPLACEMENT_STEPS } from '../../src/cli/explain/replacement.ts';
 import { decide } from '../../src/decision/decide.ts';
 import { findUnannouncedEffects, listCommands, MENTIONS_DATA_LOSS } from './command-effects.ts';
 import { scenes } from './random-situation.ts';
+import { countCases } from '../fuzz/random.ts';
 
 const ROOT = new URL('../../', import.meta.url);
 
@@ -80,7 +81,7 @@ describe('a command that reaches beyond its etcd cluster, or deletes data, is an
         expect(step).toMatch(MENTIONS_DATA_LOSS);
       }
     });
-    fc.assert(property, { numRuns: 2_000 });
+    fc.assert(property, { numRuns: countCases(2_000) });
     expect(checked).toBeGreaterThan(20);
   }, 600_000);
 });

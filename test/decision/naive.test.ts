@@ -13,9 +13,11 @@ import {
   strandedFounderScenes,
   type Scene,
 } from './random-situation.ts';
+import { countCases } from '../fuzz/random.ts';
+import { FUZZ_TIMES } from '../harness/runner/tier.ts';
 
-/** NAIVE_RUNS=500000 for a long run. Each run compares three situations. */
-const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
+/** Each run compares three situations. */
+const RUNS = countCases(20_000);
 
 /** The part of a decision that does not depend on wording. */
 function toCore(decision: Decision): Core {
@@ -67,7 +69,7 @@ test('the decision agrees with its naive second implementation', () => {
     }),
     { numRuns: RUNS },
   );
-  if (process.env['NAIVE_RUNS'] !== undefined) process.stdout.write(`${formatTable(seen)}\n`);
+  if (FUZZ_TIMES > 1) process.stdout.write(`${formatTable(seen)}\n`);
   expect(renewals).toBeGreaterThan(RUNS / 2_000);
   for (const reason of REASONS) {
     const times = (seen.get(`allow ${reason}`) ?? 0) + (seen.get(`deny ${reason}`) ?? 0);
@@ -89,7 +91,7 @@ test('both implementations agree on a sole voter that hangs', () => {
       if (real.kind === 'allow' && real.reason === 'Unverifiable') allowed += 1;
       expect(real).toEqual(toComparable(decideNaively(asked)));
     }),
-    { numRuns: 3_000 },
+    { numRuns: countCases(3_000) },
   );
   expect(allowed).toBeGreaterThan(10);
 }, 600_000);
@@ -105,7 +107,7 @@ test('both implementations agree on pods that have founded their own clusters', 
         expect(real).toEqual(toComparable(decideNaively(situation)));
       }
     }),
-    { numRuns: 1_500 },
+    { numRuns: countCases(1_500) },
   );
   expect(allowed).toBeGreaterThan(10);
 }, 600_000);
@@ -121,7 +123,7 @@ test('both implementations agree on a lost node beside several clusters', () => 
         expect(real).toEqual(toComparable(decideNaively(situation)));
       }
     }),
-    { numRuns: 1_500 },
+    { numRuns: countCases(1_500) },
   );
   expect(allowed).toBeGreaterThan(10);
 }, 600_000);
@@ -138,7 +140,7 @@ test('both implementations agree on a lost node', () => {
         expect(real).toEqual(toComparable(decideNaively(situation)));
       }
     }),
-    { numRuns: 1_500 },
+    { numRuns: countCases(1_500) },
   );
   expect(seen).toEqual(new Set(['freed with retained data', 'freed with unknown data', 'read']));
 }, 600_000);
@@ -153,7 +155,7 @@ test('both implementations agree on a lost node beside PVCs that have a deleted 
         expect(real).toEqual(toComparable(decideNaively(situation)));
       }
     }),
-    { numRuns: 3_000 },
+    { numRuns: countCases(3_000) },
   );
   expect(allowed).toBeGreaterThan(10);
 }, 600_000);

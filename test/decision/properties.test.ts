@@ -8,8 +8,9 @@ import { isAllowedAsOperator } from '../../src/decision/operator.ts';
 import type { Answer, ListedMember, ProofAnswer, Situation, StatusAnswer } from '../../src/decision/situation.ts';
 import type { Allow, Decision, Verdict } from '../../src/decision/verdict.ts';
 import { scenes, type Scene } from './random-situation.ts';
+import { countCases } from '../fuzz/random.ts';
 
-const RUNS = Number(process.env['PROPERTY_RUNS'] ?? 3_000);
+const RUNS = countCases(3_000);
 
 function assertAlways(holds: (scene: Scene) => void): void {
   fc.assert(fc.property(scenes, holds), { numRuns: RUNS });

@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_SURROUNDINGS, FULL_DESIGN, type Design, type Surroundings } from './simulated-guard.ts';
 import { BrokenError, simulate } from './simulation.ts';
+import { countCases } from '../fuzz/random.ts';
 
-/** SIMULATION_SEED replays one run; SIMULATION_RUNS=100000 makes more of them. */
+/** SIMULATION_SEED replays one run. */
 const ONLY = process.env['SIMULATION_SEED'];
-const RUNS = Number(process.env['SIMULATION_RUNS'] ?? 1_500);
+const RUNS = countCases(1_500);
 
 /**
  * Seeds found by trying; another change of the simulation may need others (SIMULATION_SEARCH=100000

@@ -5,8 +5,9 @@ import { allMembersAnswer } from '../../src/decision/cluster-view.ts';
 import type { Situation } from '../../src/decision/situation.ts';
 import { decideNaively } from './naive.ts';
 import { scenes, type Scene } from './random-situation.ts';
+import { countCases } from '../fuzz/random.ts';
 
-const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
+const RUNS = countCases(20_000);
 /** More steps than any request takes. */
 const STEPS = 8;
 

@@ -1,4 +1,5 @@
-import { accessSync, constants, existsSync, readdirSync, readFileSync } from 'node:fs';
+import { execa } from 'execa';
+import { accessSync, constants, existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
@@ -121,6 +122,62 @@ describe('the workflows', () => {
     expect(runs.filter((run) => /\bnp[mx] /.test(run))).toEqual([]);
     const publishes = npm?.steps.flatMap(({ run = '' }) => run.match(/^\s*npm .*$/gm) ?? []);
     expect(publishes).toEqual([expect.stringContaining('npm publish --ignore-scripts ')]);
+  });
+});
+
+describe('the jobs of ci.yml', () => {
+  const matrixSchema = z.object({
+    parts: z.array(z.string()),
+    exclude: z.array(z.object({ tier: z.string(), parts: z.string() })),
+  });
+  const { jobs, runs } = workflow('ci.yml');
+  const { matrix } = z.object({ strategy: z.object({ matrix: matrixSchema }) }).parse(jobs['test']).strategy;
+  const script = readFileSync(join(ROOT, 'scripts/test.sh'), 'utf8');
+
+  /** Returns the parts that scripts/test.sh runs for a tier. */
+  function listParts(tier: string): readonly string[] {
+    const [, words = ''] = new RegExp(`^${tier}_parts=['"](.+)['"]$`, 'm').exec(script) ?? [];
+    return words.split(' ').flatMap((word) => (word === '$change_parts' ? listParts('change') : word));
+  }
+
+  /** Returns the shard of each job that runs this part, such as `1/1`. */
+  function listShards(part: string, tier: string): readonly string[] {
+    return matrix.parts
+      .filter((parts) => !matrix.exclude.some((excluded) => excluded.tier === tier && excluded.parts === parts))
+      .filter((parts) => parts.split(' ').includes(part))
+      .map((parts) => /--shard (\S+)/.exec(parts)?.[1] ?? '1/1');
+  }
+
+  test.each(['change', 'nightly'])('run every shard of every part of the tier %s once', (tier) => {
+    expect(listParts(tier)).toContain('e2e');
+    // The part `audit` has a job of its own.
+    expect(runs).toContain('npm run audit');
+    for (const part of listParts(tier).filter((name) => name !== 'audit')) {
+      const shards = listShards(part, tier);
+      const count = Math.max(shards.length, 1);
+      expect(shards, part).toEqual(Array.from({ length: count }, (_, index) => `${index + 1}/${count}`));
+    }
+  });
+
+  test('run every test file at night', async () => {
+    // The project `oldest` only repeats files, and would download its Kubernetes.
+    const list = ['list', '--filesOnly', '--project=!oldest', '--json'];
+    const { stdout } = await execa('vitest', list, {
+      cwd: ROOT,
+      preferLocal: true,
+      env: { TEST_TIER: 'nightly', CI: 'true' },
+    });
+    const listed = z.array(z.object({ file: z.string(), projectName: z.string() })).parse(JSON.parse(stdout));
+    const inJobs = listed.filter(({ projectName }) => listShards(projectName, 'nightly').length > 0);
+    const files = globSync('{test,bench,scripts,src}/**/*.test.ts', { cwd: ROOT }).map((file) => join(ROOT, file));
+    expect(new Set(inJobs.map(({ file }) => file))).toEqual(new Set(files));
+  });
+
+  test('run the benchmark each night, but not for a tag', () => {
+    expect(jobs['benchmark']).toMatchObject({
+      if: expect.stringMatching(/^github.event_name == 'schedule'(?!.*push)/),
+    });
+    expect(runs).toContain('npm run bench -- --quick');
   });
 });
 

@@ -23,8 +23,9 @@ import {
 import { claimReserved, edit, guard, PVC, reserved, warn, type Step } from './steps.ts';
 import { GuardedStatefulSet } from './guarded-stateful-set.ts';
 import { testLong } from '../harness/runner/once.ts';
+import { countCases } from '../fuzz/random.ts';
 
-const RUNS = 1_000 * Number(process.env['FUZZ_TIMES'] ?? 1);
+const RUNS = countCases(1_000);
 
 function reviewTarget(it: Installation, ...steps: readonly Step[]) {
   const guarded = new GuardedStatefulSet();

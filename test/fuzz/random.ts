@@ -1,5 +1,6 @@
 import { randomNumbers } from '../fakes/random-numbers.ts';
 import { SEED } from '../fakes/seed.ts';
+import { FUZZ_TIMES } from '../harness/runner/tier.ts';
 
 /** Choices that a seed decides; the same seed gives the same ones. */
 export class Random {
@@ -32,7 +33,7 @@ export class Random {
 
 /** So many cases, or as many times that as FUZZ_TIMES says. */
 export function countCases(count: number): number {
-  return Math.ceil(count * Number(process.env['FUZZ_TIMES'] ?? 1));
+  return Math.ceil(count * FUZZ_TIMES);
 }
 
 /** Each case has a seed of its own, so that it can be repeated without those before it. */

@@ -11,6 +11,7 @@ import { SEED } from '../fakes/seed.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { unpackEarlierTree } from '../harness/programs/earlier-program.ts';
 import { RELEASES } from '../harness/programs/releases.ts';
+import { countCases } from '../fuzz/random.ts';
 
 // The code of 0.6.0 and today's code add to one record, as they do during an upgrade and after a rollback.
 
@@ -77,7 +78,7 @@ test('each incident is shown once, and with an operation only if this version co
       expect(possible.map(({ entry }) => entry.caller)).toEqual(expect.arrayContaining(callers));
     }
   });
-  fc.assert(property, { seed: SEED, numRuns: 500 });
+  fc.assert(property, { seed: SEED, numRuns: countCases(500) });
 });
 
 test('with the CRD of 0.6.0, a request changes the record only if it would in 0.6.0', () => {
@@ -89,5 +90,5 @@ test('with the CRD of 0.6.0, a request changes the record only if it would in 0.
       stored = prune(next);
     }
   });
-  fc.assert(property, { seed: SEED, numRuns: 500 });
+  fc.assert(property, { seed: SEED, numRuns: countCases(500) });
 });

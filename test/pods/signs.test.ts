@@ -6,6 +6,7 @@ import { parsePodSnapshot } from '../../src/pods/pod.ts';
 import { looksLikeMember } from '../../src/pods/signs.ts';
 import { matchConditions } from '../harness/guard/match-conditions.ts';
 import { MEMBERS, OTHERS, buildPod } from './shapes.ts';
+import { countCases } from '../fuzz/random.ts';
 
 const CONDITIONS = [matchConditions(0), matchConditions(1)] as const;
 
@@ -67,7 +68,7 @@ describe('etcd-guard and the API server agree', () => {
         const pod = { metadata: { name: 'kv-0', namespace: 'default', labels: some }, spec: one };
         expect(evaluateCondition(pod)).toBe(isEtcdToProgram(pod));
       }),
-      { numRuns: 500 },
+      { numRuns: countCases(500) },
     );
   });
 });

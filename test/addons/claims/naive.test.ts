@@ -3,9 +3,10 @@ import { expect, test } from 'vitest';
 import { decideClaim, ROWS, type ClaimSituation } from '../../../src/addons/claims/table.ts';
 import { scenes, type Scene } from '../../decision/random-situation.ts';
 import { decideClaimNaively, type Core } from './naive.ts';
+import { countCases } from '../../fuzz/random.ts';
 
-/** NAIVE_RUNS=500000 for a long run. Each run compares three situations. */
-const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
+/** Each run compares three situations. */
+const RUNS = countCases(20_000);
 
 function oneIn(n: number): fc.Arbitrary<boolean> {
   return fc.nat(n - 1).map((at) => at === 0);

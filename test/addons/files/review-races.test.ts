@@ -9,9 +9,10 @@ import { abortAfterReserve } from '../../fakes/guards.ts';
 import { Interleaving, moves, type Moves } from '../../fakes/interleaving.ts';
 import { deletion, eviction } from '../../fakes/requests.ts';
 import { loadedGuard, createSource } from './guards.ts';
+import { countCases } from '../../fuzz/random.ts';
 
 const TIMEOUT_MS = 1_000;
-const RUNS = 400;
+const RUNS = countCases(400);
 const nowMs = (): number => performance.now();
 
 beforeEach(() => void vi.useFakeTimers());

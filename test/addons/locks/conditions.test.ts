@@ -9,6 +9,7 @@ import { parseChange } from '../../../src/addons/locks/change.ts';
 import { ESSENTIAL_REQUESTS, isEssential } from '../../../src/addons/locks/essential.ts';
 import { DEPLOY } from '../../deploy/manifests.ts';
 import { request } from './world.ts';
+import { countCases } from '../../fuzz/random.ts';
 
 const webhookSchema = z.object({ matchConditions: z.array(z.object({ name: z.string(), expression: z.string() })) });
 const [{ matchConditions: conditions }] = z
@@ -77,7 +78,7 @@ test('the match conditions skip only requests that no lock would refuse', () => 
         expect(isEssential({ ...change, before })).toBe(true);
       }
     }),
-    { numRuns: 3_000 },
+    { numRuns: countCases(3_000) },
   );
   expect([...passed].toSorted()).toEqual(conditions.map(({ name }) => name).toSorted());
   const known = new Set(ESSENTIAL_REQUESTS.map(({ id }) => id));

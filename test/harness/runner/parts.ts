@@ -1,4 +1,5 @@
 import type { Plugin } from 'vitest/config';
+import { parseCLI } from 'vitest/node';
 import { findCurrentKubectl } from '../programs/current-kubectl.ts';
 import { requireHistory } from '../programs/earlier-program.ts';
 import { findHelmBinary } from '../programs/helm.ts';
@@ -10,6 +11,7 @@ import { requirePlatform } from '../programs/platform.ts';
 import { InvalidSetting } from '../programs/provided.ts';
 import { MissingBinary, requireBinary } from '../programs/require-binary.ts';
 import { requireStallableDisk } from '../processes/stalled-disk.ts';
+import { includesTier, isInTier } from './tier.ts';
 
 /** Checks for the parts that are not just a program in the PATH. Each throws if its part is missing. */
 const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
@@ -141,33 +143,6 @@ const OLDEST = ['certificates', 'crd', 'deploy', 'installation', 'locks', 'webho
   (name) => `test/e2e/${name}.test.ts`,
 );
 
-/** The files that `scripts/test.sh ci` leaves to the nightly run. */
-const NIGHTLY = [
-  // They vary only a version.
-  'e2e/helm-versions',
-  'e2e/node-releases',
-  'e2e/upgrade',
-  'integration/etcd-upgrade',
-  'integration/node-releases',
-  // They repeat other tests with a heavier program: a browser, a terminal, npm, or thousands of connections.
-  'integration/completion',
-  'integration/hostile-connections',
-  'integration/install',
-  'integration/status-page',
-  'integration/terminal',
-  // e2e/rollback and e2e/helm-uninstall cover the latest release; this one starts from the first.
-  'e2e/installation',
-  // It takes minutes, and the unit tests of test/status/trial cover the record.
-  'e2e/trial',
-  // It follows two pages for rare setups, and runs none of etcd-guard's code.
-  'e2e/without-replicas',
-  // It takes minutes, and runs no etcd-guard.
-  'e2e/chart-after-repair',
-].map((name) => `test/${name}.test.ts`);
-
-/** The files that this run does not include. */
-export const POSTPONED: readonly string[] = process.env['WITHOUT_NIGHTLY'] === 'true' ? NIGHTLY : [];
-
 /** Files of tests, each with the parts that it needs. */
 export type Needs = readonly (readonly [file: string, parts: readonly string[]])[];
 
@@ -175,15 +150,6 @@ export type Needs = readonly (readonly [file: string, parts: readonly string[]])
 export function listNeeds(folder: string): Needs {
   return Object.entries(NEEDS).filter(([file]) => file.startsWith(folder));
 }
-
-/** The e2e files for the guard's main job, which scripts/test.sh runs by default. */
-export const NEEDS_OF_MAIN_JOB: Needs = ['auto-protect', 'claims', 'cluster-mode']
-  .map((name) => `test/e2e/${name}.test.ts`)
-  .map((file) => {
-    const parts = NEEDS[file];
-    if (parts === undefined) throw new Error(`${file} is not in NEEDS`);
-    return [file, parts];
-  });
 
 /** The files that run a second time, on the oldest supported Kubernetes. */
 export const NEEDS_ON_OLDEST: Needs = OLDEST.map((file) => [file, [...(NEEDS[file] ?? []), 'oldest kubernetes']]);
@@ -225,6 +191,12 @@ export async function findIncomplete(
   );
 }
 
+/** False if the command line names other files. */
+function isRequested(file: string): boolean {
+  const { filter } = parseCLI(['vitest', ...process.argv.slice(2)], { allowUnknownOptions: true });
+  return filter.length === 0 || filter.some((part) => file.includes(part) || part.includes(file));
+}
+
 /**
  * Excludes the test files that can't run on this machine, and lists them on stderr. If CI is set, it excludes nothing,
  * so a missing part fails the run.
@@ -235,7 +207,8 @@ export function leaveOutIncomplete(needs: Needs): Plugin {
     // oxlint-disable-next-line typescript/no-misused-promises -- Vitest waits for it, whatever its type says
     async configureVitest({ vitest, project }) {
       if (process.env['CI']) return;
-      const included = needs.filter(([file]) => !POSTPONED.includes(file));
+      // Looking a part up may download it.
+      const included = needs.filter(([file]) => isInTier(project.name, file) && isRequested(file));
       const files = await findIncomplete(included, findMissingPart);
       for (const [file, why] of files) process.stderr.write(`LEFT OUT ${file}: ${why}\n`);
       project.config.exclude.push(...files.keys());
@@ -250,6 +223,7 @@ export function onOldestKubernetes(): Plugin {
     name: 'on-oldest-kubernetes',
     // oxlint-disable-next-line typescript/no-misused-promises -- Vitest waits for it, whatever its type says
     async configureVitest({ project }) {
+      if (!includesTier('nightly')) return;
       // If the oldest is missing, don't fall back to the current one.
       const found = await findKubernetesBinaries('--oldest');
       project.config.env = {

@@ -12,6 +12,7 @@ import { labelSelector } from '../../../src/kubernetes/guards/schema.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { podObject } from '../../fakes/kubernetes-objects.ts';
 import { untypedResource } from '../../../src/kubernetes/api/resources.ts';
+import { countCases } from '../../fuzz/random.ts';
 
 const labels = { app: 'etcd', tier: 'control-plane', empty: '' };
 
@@ -158,6 +159,6 @@ test('a valid selector matches the same pods after it is formatted for the API s
       const found = await api.list(pods, { labelSelector: formatSelector(selector) }, 1_000);
       expect(found.length === 1).toBe(matchesLabels(selector, given));
     }),
-    { numRuns: 500 },
+    { numRuns: countCases(500) },
   );
 });

@@ -24,9 +24,10 @@ import { Interleaving, moves, type Moves } from '../../fakes/interleaving.ts';
 import { eviction } from '../../fakes/requests.ts';
 import { reviewClaim } from '../../addons/claims/reviewing.ts';
 import { buildDeletion } from './reviewing.ts';
+import { countCases } from '../../fuzz/random.ts';
 
 const TIMEOUT_MS = 1_000;
-const RUNS = 200;
+const RUNS = countCases(200);
 /** How long the API server works on a request that was allowed; the guard reckons with 60 s. */
 const REQUEST_MS = 40_000;
 const monotonicMs = (): number => performance.now();

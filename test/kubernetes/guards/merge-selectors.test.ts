@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { formatSelector, matchesLabels, type LabelSelector } from '../../../src/kubernetes/guards/label-selector.ts';
 import { mergeSelectors } from '../../../src/kubernetes/guards/merge-selectors.ts';
 import { anyLabels, validSelectors } from './selectors.ts';
+import { countCases } from '../../fuzz/random.ts';
 
 const merge = (maxCount: number, ...labelSets: readonly Record<string, string>[]) =>
   mergeSelectors(
@@ -19,7 +20,7 @@ test('the merged selectors are few, and match whatever one of the given ones mat
       expect(merged.length).toBeLessThanOrEqual(maxCount);
       expect(merged.some(matches) || !selectors.some(matches)).toBe(true);
     }),
-    { numRuns: 1_000 },
+    { numRuns: countCases(1_000) },
   );
 });
 

@@ -16,6 +16,7 @@ import {
   SETTLE_MS,
   SimulatedControlPlane,
 } from './simulated-control-plane.ts';
+import { countCases } from '../../fuzz/random.ts';
 
 /** Callers may be this far behind the webhook configuration. */
 const LAG_MS = SETTLE_MS - 1;
@@ -331,7 +332,7 @@ describe('replicas that stop, fail and race between any two API server calls', (
           for (const happened of happening) await play.play(happened);
           await play.settle();
         }),
-        { numRuns: Number(process.env['RUNS'] ?? 40), examples: [[[...AFTER_YEARS]]] },
+        { numRuns: countCases(40), examples: [[[...AFTER_YEARS]]] },
       ),
     ).resolves.toBeUndefined();
   });

@@ -8,6 +8,7 @@ import { sleep } from '../../../src/webhook/admission/deadline.ts';
 import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
 import { GuardedStatefulSet } from '../../faults/guarded-stateful-set.ts';
 import { advance, readTrial, startReplica, type Replica } from './replica.ts';
+import { countCases } from '../../fuzz/random.ts';
 
 let guarded: GuardedStatefulSet;
 let replica: Replica;
@@ -271,5 +272,5 @@ test('two recorders, a reservation and the reconciler erase nothing, however the
     });
     expect(readTrial(guarded)).not.toHaveProperty('gaps');
   });
-  await fc.assert(property, { numRuns: 25 });
+  await fc.assert(property, { numRuns: countCases(25) });
 });

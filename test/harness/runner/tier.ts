@@ -1,0 +1,59 @@
+/** Each tier includes those before it: the README's short run, the run for each change, and the nightly run. */
+export const TIERS = ['short', 'change', 'nightly'] as const;
+export type Tier = (typeof TIERS)[number];
+
+/** Returns the tier that a value of TEST_TIER asks for. Without one, every test runs. */
+export function chooseTier(setting: string | undefined): Tier {
+  const tier = TIERS.find((name) => name === (setting || 'nightly'));
+  if (tier === undefined) throw new Error(`TEST_TIER must be one of ${TIERS.join(', ')}, not "${setting}"`);
+  return tier;
+}
+
+export const TIER = chooseTier(process.env['TEST_TIER']);
+
+/** Returns the factor for the number of cases of each random test, given the value of FUZZ_TIMES. */
+export function chooseFactor(setting: string | undefined, tier: Tier): number {
+  if (!setting) return tier === 'short' ? 0.2 : 1;
+  if (Number(setting) > 0) return Number(setting);
+  throw new Error(`FUZZ_TIMES must be a positive number, not "${setting}"`);
+}
+
+export const FUZZ_TIMES = chooseFactor(process.env['FUZZ_TIMES'], TIER);
+
+/** The e2e files for etcd-guard's main job. They are the only ones of the short tier. */
+export const MAIN_FILES = ['auto-protect', 'claims', 'cluster-mode'].map((name) => `test/e2e/${name}.test.ts`);
+
+/** The integration and e2e files of the nightly tier. */
+const NIGHTLY_FILES = [
+  // They vary only a version.
+  'e2e/helm-versions',
+  'e2e/node-releases',
+  'e2e/upgrade',
+  'integration/etcd-upgrade',
+  'integration/node-releases',
+  // They repeat other tests with a heavier program: a browser, a terminal, npm, or thousands of connections.
+  'integration/completion',
+  'integration/hostile-connections',
+  'integration/install',
+  'integration/status-page',
+  'integration/terminal',
+  // e2e/rollback and e2e/helm-uninstall cover the latest release; this one starts from the first.
+  'e2e/installation',
+  // It takes minutes, and the unit tests of test/status/trial cover the record.
+  'e2e/trial',
+  // It follows two pages for rare setups, and runs none of etcd-guard's code.
+  'e2e/without-replicas',
+  // It takes minutes, and runs no etcd-guard.
+  'e2e/chart-after-repair',
+].map((name) => `test/${name}.test.ts`);
+
+/** True if a run of the chosen tier includes the tests of `tier`. */
+export function includesTier(tier: Tier, chosen = TIER): boolean {
+  return TIERS.indexOf(tier) <= TIERS.indexOf(chosen);
+}
+
+/** True if a run of the chosen tier includes this file of a vitest project. */
+export function isInTier(project: string, file: string, chosen = TIER): boolean {
+  if (project === 'oldest' || NIGHTLY_FILES.includes(file)) return includesTier('nightly', chosen);
+  return project === 'unit' || MAIN_FILES.includes(file) || includesTier('change', chosen);
+}
