@@ -10,7 +10,7 @@ const ALL_NAMESPACES = /(?:all|any|every) namespaces?/i;
 
 /** Commands that change nothing. */
 const READS = [
-  /^kubectl (?:get|describe|logs|top|wait|auth can-i|port-forward|rollout status)\b/,
+  /^kubectl (?:get|describe|logs|top|wait|auth can-i|port-forward|rollout status|config current-context)\b/,
   /^kubectl .*--dry-run=server/,
   /^etcdctl (?:alarm list|member list|endpoint )/,
   /^etcd-guard (?:status|explain|wait|init)\b/,
@@ -32,6 +32,8 @@ const ANNOUNCED: readonly (readonly [command: RegExp, notice: RegExp])[] = [
   [/^kubectl delete exclusivelock /, /for everybody/],
   [/^kubectl label namespace /, /whole namespace|namespace has no other etcd cluster/],
   [/^kubectl apply -f -$/, /each etcd cluster in the namespace/],
+  [/^kubectl delete pdb /, /PDB for etcd's pods/],
+  [/^helm uninstall etcd-guard/, /protection of every etcd cluster/],
   [/^helm (?:uninstall|rollback) RELEASE/, /all objects of the release/],
 ];
 

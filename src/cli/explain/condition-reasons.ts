@@ -187,7 +187,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'A leader is confirmed, but not every voter is healthy.',
     'Check the members that the message names. It gives the cause for each. A member without a pod counts as down, even if it runs elsewhere.',
     LOST_NODE_STEP,
-    `Replace any member that can't rejoin (${SEE_REPLACEMENT_STEPS}).`,
+    `On a working node, replace a member only if it can't rejoin (${SEE_REPLACEMENT_STEPS}).`,
   ],
   TooFewVoters: [
     'deleting a pod stops etcd, and is allowed only with quorum: Warn',

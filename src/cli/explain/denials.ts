@@ -130,7 +130,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       '… Its node NODE is not Ready',
       'While etcd has no leader, a pod on a lost node can be deleted, unless its data would stay on that node or etcd may still be running there. The message says which applies.',
       LOST_QUORUM_NODES_STEP,
-      'Only after that machine has been powered off permanently, declare it out of service. Kubernetes then force-deletes all pods on that node, including those of other workloads, and detaches their volumes: `kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`. etcd-guard then allows the deletion of each etcd pod whose data outlives the pod. Members with data on a hostPath start empty on their new node, and have to be replaced or restored.',
+      'Only if the denial offers this command, and only after that machine has been powered off permanently, declare it out of service. Kubernetes then force-deletes all pods on that node, including those of other workloads, and detaches their volumes: `kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`. etcd-guard then allows the deletion of each etcd pod whose data outlives the pod. Members with data on a hostPath start empty on their new node, and have to be replaced or restored.',
     ],
   ],
   Unverifiable: [

@@ -13,7 +13,7 @@ const WAIT_FOR_NODE = "If a member's node is down, wait for it or bring it back,
 export const LOST_NODE_STEP = `${WAIT_FOR_NODE} Only if the node won't come back, and etcd runs as a StatefulSet, replace the member (${SEE_REPLACEMENT_STEPS}).`;
 
 /** The step for lost nodes that have cost etcd its quorum. */
-export const LOST_QUORUM_NODES_STEP = `${WAIT_FOR_NODE} Only if too few nodes come back for a quorum, and etcd runs as a StatefulSet, follow ${formatRepairLink('nodes-are-lost')}.`;
+export const LOST_QUORUM_NODES_STEP = `${WAIT_FOR_NODE} Only if the nodes won't come back, etcd has no quorum without them, and etcd runs as a StatefulSet, follow ${formatRepairLink('nodes-are-lost')}.`;
 
 /** The steps to replace a member and its data, for users without docs/repair.md at hand. */
 export const REPLACEMENT_STEPS: readonly string[] = [

@@ -101,7 +101,7 @@ const LEGEND: readonly { readonly appliesTo: (row: Row) => boolean; readonly tex
   },
   {
     appliesTo: ({ count }) => count === 0,
-    text: 'COUNT is 0 if each request followed one for the same object that another row has counted.',
+    text: 'COUNT is 0 if all requests of the row were retries of a request that another row has counted.',
   },
 ];
 

@@ -157,7 +157,8 @@ test('docs/auto-protect.md lists the reasons why an etcd cluster is not protecte
 test('docs/repair.md replaces a member by the same commands, in the same order', async () => {
   const commands = /handoff|member remove|patch statefulset|set env|delete pvc|delete pod|member add/g;
   const [block = ''] = /```sh node.+?```sh add\n[^`]+/s.exec(await read('repair.md')) ?? [];
-  const found = block.match(commands);
+  // The block `hold` is a variant of the one before it.
+  const found = block.replace(/```sh hold.+?```/s, '').match(commands);
   expect(found).toHaveLength(9);
   expect(found).toEqual(REPLACEMENT_STEPS.join('\n').match(commands));
 });
