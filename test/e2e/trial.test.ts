@@ -86,6 +86,9 @@ async function forbidEvictions(namespace: string): Promise<void> {
     metadata: { name: 'etcd', namespace },
     spec: { maxUnavailable: 0, selector: {} },
   });
+  // Until a PDB has been observed, kubectl silently retries its rejections for 100 s.
+  const path = `/apis/policy/v1/namespaces/${namespace}/poddisruptionbudgets/etcd/status`;
+  await api.admin.patch(path, { status: { observedGeneration: 1 } });
 }
 
 async function evictInVain(namespace: string, name: string): Promise<void> {
