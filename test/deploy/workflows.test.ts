@@ -155,7 +155,8 @@ describe('the jobs of ci.yml', () => {
     for (const part of listParts(tier).filter((name) => name !== 'audit')) {
       const shards = listShards(part, tier);
       const count = Math.max(shards.length, 1);
-      expect(shards, part).toEqual(Array.from({ length: count }, (_, index) => `${index + 1}/${count}`));
+      const expected = Array.from({ length: count }, (_, index) => `${index + 1}/${count}`);
+      expect({ part, shards }).toEqual({ part, shards: expected });
     }
   });
 

@@ -58,13 +58,12 @@ async function install(major: HelmMajor, flags = '', checkout = ROOT): Promise<v
   await etcd.applyGuard();
 }
 
-/** Checks that the replicas run the image with that tag, and deny the deletion of etcd's leader. */
-async function expectProtection(tag: string): Promise<void> {
+/** Waits until etcd-guard has rolled out and denies the deletion of etcd's leader. Returns its image. */
+async function waitForProtection(): Promise<string> {
   await cluster.waitForRollout();
-  const image = '-o=jsonpath={.spec.template.spec.containers[0].image}';
-  const { stdout } = await cluster.api.kubectl('get', 'deployment/etcd-guard', '-n=etcd-guard', image);
-  expect(stdout).toBe(`etcd-guard:${tag}`);
   await expect.poll(tryToDeleteLeader, POLL).toContain('leads etcd cluster default/etcd');
+  const image = '-o=jsonpath={.spec.template.spec.containers[0].image}';
+  return (await cluster.api.kubectl('get', 'deployment/etcd-guard', '-n=etcd-guard', image)).stdout;
 }
 
 async function tryToDeleteLeader(): Promise<string> {
@@ -83,7 +82,7 @@ async function expectRemoval(): Promise<void> {
 
 test.each(HELM_MAJORS)('Helm %d installs the chart as the README says, and uninstalls it', async (major) => {
   await install(major);
-  await expectProtection(packageJson.version);
+  expect(await waitForProtection()).toBe(`etcd-guard:${packageJson.version}`);
   await paste(major, UNINSTALL);
   await expectRemoval();
 });
@@ -96,11 +95,11 @@ test.each([
   'the latest release, installed by Helm %d, is upgraded and rolled back by Helm %d',
   async (earlier, major) => {
     await install(earlier, '--set image.tag=released', join(directory.path, 'released'));
-    await expectProtection('released');
+    expect(await waitForProtection()).toBe('etcd-guard:released');
     await paste(major, UPGRADE);
-    await expectProtection(packageJson.version);
+    expect(await waitForProtection()).toBe(`etcd-guard:${packageJson.version}`);
     await paste(major, ROLLBACK.replace('REVISION', '1'));
-    await expectProtection('released');
+    expect(await waitForProtection()).toBe('etcd-guard:released');
     await paste(major, UNINSTALL);
     await expectRemoval();
   },

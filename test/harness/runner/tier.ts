@@ -24,28 +24,30 @@ export const FUZZ_TIMES = chooseFactor(process.env['FUZZ_TIMES'], TIER);
 export const MAIN_FILES = ['auto-protect', 'claims', 'cluster-mode'].map((name) => `test/e2e/${name}.test.ts`);
 
 /** The integration and e2e files of the nightly tier. */
-const NIGHTLY_FILES = [
-  // They vary only a version.
-  'e2e/helm-versions',
-  'e2e/node-releases',
-  'e2e/upgrade',
-  'integration/etcd-upgrade',
-  'integration/node-releases',
-  // They repeat other tests with a heavier program: a browser, a terminal, npm, or thousands of connections.
-  'integration/completion',
-  'integration/hostile-connections',
-  'integration/install',
-  'integration/status-page',
-  'integration/terminal',
-  // e2e/rollback and e2e/helm-uninstall cover the latest release; this one starts from the first.
-  'e2e/installation',
-  // It takes minutes, and the unit tests of test/status/trial cover the record.
-  'e2e/trial',
-  // It follows two pages for rare setups, and runs none of etcd-guard's code.
-  'e2e/without-replicas',
-  // It takes minutes, and runs no etcd-guard.
-  'e2e/chart-after-repair',
-].map((name) => `test/${name}.test.ts`);
+const NIGHTLY_FILES = new Set(
+  [
+    // They vary only a version.
+    'e2e/helm-versions',
+    'e2e/node-releases',
+    'e2e/upgrade',
+    'integration/etcd-upgrade',
+    'integration/node-releases',
+    // They repeat other tests with a heavier program: a browser, a terminal, npm, or thousands of connections.
+    'integration/completion',
+    'integration/hostile-connections',
+    'integration/install',
+    'integration/status-page',
+    'integration/terminal',
+    // e2e/rollback and e2e/helm-uninstall cover the latest release; this one starts from the first.
+    'e2e/installation',
+    // It takes minutes, and the unit tests of test/status/trial cover the record.
+    'e2e/trial',
+    // It follows two pages for rare setups, and runs none of etcd-guard's code.
+    'e2e/without-replicas',
+    // It takes minutes, and runs no etcd-guard.
+    'e2e/chart-after-repair',
+  ].map((name) => `test/${name}.test.ts`),
+);
 
 /** True if a run of the chosen tier includes the tests of `tier`. */
 export function includesTier(tier: Tier, chosen = TIER): boolean {
@@ -54,6 +56,6 @@ export function includesTier(tier: Tier, chosen = TIER): boolean {
 
 /** True if a run of the chosen tier includes this file of a vitest project. */
 export function isInTier(project: string, file: string, chosen = TIER): boolean {
-  if (project === 'oldest' || NIGHTLY_FILES.includes(file)) return includesTier('nightly', chosen);
+  if (project === 'oldest' || NIGHTLY_FILES.has(file)) return includesTier('nightly', chosen);
   return project === 'unit' || MAIN_FILES.includes(file) || includesTier('change', chosen);
 }
