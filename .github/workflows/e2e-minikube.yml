@@ -24,6 +24,7 @@ on:
       - scripts/uninstall.sh
       - src/**
       - test/cluster/**
+      - test/harness/programs/**
   schedule:
     - cron: '17 4 * * *'
   workflow_dispatch:

@@ -110,7 +110,7 @@ describe('the workflows', () => {
     { suite: 'cluster', file: 'e2e-minikube.yml', scenarios: CLUSTER.filter(({ name }) => name !== 'repairs') },
     { suite: 'repairs', file: 'e2e-minikube.yml', scenarios: REPAIRS },
     { suite: 'nodes', file: 'nodes.yml', scenarios: NODES },
-  ])('run each scenario of test/$suite in one part', ({ suite, file, scenarios }) => {
+  ])('run each scenario of the key $suite in one part', ({ suite, file, scenarios }) => {
     const lines = workflow(file).text.match(new RegExp(`(?<=^ +${suite}: ).+`, 'gm')) ?? [];
     expect(lines.flatMap((line) => line.split(' ')).toSorted()).toEqual(scenarios.map(({ name }) => name).toSorted());
   });
