@@ -237,7 +237,7 @@ data:
         {
           "id": 4,
           "type": "timeseries",
-          "title": "Alarms",
+          "title": "etcd alarms",
           "description": "1: etcd has this alarm, and rejects writes until it is disarmed.",
           "datasource": {
             "type": "prometheus",
@@ -375,7 +375,7 @@ data:
         {
           "id": 7,
           "type": "timeseries",
-          "title": "Reservations",
+          "title": "Reservations for allowed deletions",
           "description": "Pods whose deletion was allowed, and that etcd-guard has not yet seen terminating.",
           "datasource": {
             "type": "prometheus",
@@ -421,8 +421,8 @@ data:
         {
           "id": 8,
           "type": "timeseries",
-          "title": "Pods: protected, and like etcd without an EtcdGuard",
-          "description": "Unguarded pods look like etcd, but no EtcdGuard selects them.",
+          "title": "Protected and unprotected etcd pods",
+          "description": "Unprotected pods look like etcd, but no EtcdGuard selects them.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -463,7 +463,7 @@ data:
                 "uid": "${datasource}"
               },
               "expr": "max by (namespace) (last_over_time(etcdguard_unguarded_pods{namespace=~\"$namespace\"}[3m]))",
-              "legendFormat": "unguarded in {{ "{{" }}namespace}}",
+              "legendFormat": "unprotected in {{ "{{" }}namespace}}",
               "range": true
             }
           ],
@@ -536,7 +536,7 @@ data:
         {
           "id": 11,
           "type": "timeseries",
-          "title": "Reviews by answer",
+          "title": "Admission requests by decision",
           "description": "Deletions and evictions of protected pods, dry runs left out.",
           "datasource": {
             "type": "prometheus",
@@ -582,7 +582,7 @@ data:
         {
           "id": 12,
           "type": "table",
-          "title": "Audit mode: requests that enforcing would deny",
+          "title": "Would-be denials in audit mode",
           "description": "Counted since each replica started; dry runs are left out. In audit mode these requests were allowed, and nothing is protected.",
           "datasource": {
             "type": "prometheus",
@@ -621,7 +621,7 @@ data:
         {
           "id": 13,
           "type": "timeseries",
-          "title": "Hand-offs of leadership",
+          "title": "Leadership transfers",
           "description": "The outcome refused means that the cluster could not spare the leader even as a follower.",
           "datasource": {
             "type": "prometheus",
@@ -667,7 +667,7 @@ data:
         {
           "id": 14,
           "type": "timeseries",
-          "title": "Break-glass",
+          "title": "Break-glass overrides",
           "description": "Deletions that were allowed without a check.",
           "datasource": {
             "type": "prometheus",
@@ -723,7 +723,7 @@ data:
         {
           "id": 15,
           "type": "timeseries",
-          "title": "Errors, and what was no review",
+          "title": "Errors and invalid requests",
           "description": "InternalError means that a request was denied because of an error in etcd-guard.",
           "datasource": {
             "type": "prometheus",
@@ -769,7 +769,7 @@ data:
         {
           "id": 16,
           "type": "row",
-          "title": "Time",
+          "title": "Latency and load",
           "collapsed": false,
           "panels": [],
           "gridPos": {
@@ -782,7 +782,7 @@ data:
         {
           "id": 17,
           "type": "timeseries",
-          "title": "Reviews: time to the answer",
+          "title": "Admission request duration",
           "description": "The API server waits until the webhook's timeout, 10 s by default.",
           "datasource": {
             "type": "prometheus",
@@ -848,8 +848,8 @@ data:
         {
           "id": 18,
           "type": "timeseries",
-          "title": "Reviews in flight",
-          "description": "Reviews in progress at the moment of the scrape.",
+          "title": "Admission requests in progress",
+          "description": "Requests in progress at the moment of the scrape.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
@@ -894,7 +894,7 @@ data:
         {
           "id": 19,
           "type": "timeseries",
-          "title": "etcd: requests a second by method and outcome",
+          "title": "Requests to etcd per second",
           "description": "All clusters together.",
           "datasource": {
             "type": "prometheus",
@@ -940,7 +940,7 @@ data:
         {
           "id": 20,
           "type": "timeseries",
-          "title": "etcd: time of a request",
+          "title": "etcd request duration",
           "description": "Requests with any outcome, including those without a response.",
           "datasource": {
             "type": "prometheus",
@@ -1006,7 +1006,7 @@ data:
         {
           "id": 21,
           "type": "row",
-          "title": "etcd-guard itself",
+          "title": "etcd-guard replicas",
           "collapsed": false,
           "panels": [],
           "gridPos": {
@@ -1019,7 +1019,7 @@ data:
         {
           "id": 22,
           "type": "stat",
-          "title": "Replicas ready",
+          "title": "Ready replicas",
           "description": "Replicas that are ready to serve admission requests.",
           "datasource": {
             "type": "prometheus",
@@ -1080,7 +1080,7 @@ data:
         {
           "id": 23,
           "type": "stat",
-          "title": "Replicas that keep the status",
+          "title": "Replicas monitoring etcd",
           "description": "Should be 1. With 0, no replica monitors the etcd clusters.",
           "datasource": {
             "type": "prometheus",
@@ -1126,7 +1126,7 @@ data:
                 "uid": "${datasource}"
               },
               "expr": "sum(etcdguard_keeps_status)",
-              "legendFormat": "keeps status",
+              "legendFormat": "monitoring",
               "instant": true,
               "range": false
             }
@@ -1141,7 +1141,7 @@ data:
         {
           "id": 24,
           "type": "stat",
-          "title": "Certificate expires in",
+          "title": "Time until the certificate expires",
           "description": "The certificate that each replica serves.",
           "datasource": {
             "type": "prometheus",
@@ -1241,7 +1241,7 @@ data:
         {
           "id": 26,
           "type": "timeseries",
-          "title": "Memory",
+          "title": "Memory usage",
           "description": "The resident memory of each replica.",
           "datasource": {
             "type": "prometheus",
@@ -1287,7 +1287,7 @@ data:
         {
           "id": 27,
           "type": "timeseries",
-          "title": "Event loop: 99 % of timers are late by at most",
+          "title": "Event loop delay (99th percentile)",
           "description": "The event loop delay, which adds to the duration of every review.",
           "datasource": {
             "type": "prometheus",
@@ -1333,7 +1333,7 @@ data:
         {
           "id": 28,
           "type": "timeseries",
-          "title": "Files that could not be reloaded",
+          "title": "File reload failures",
           "description": "The old version stays in use.",
           "datasource": {
             "type": "prometheus",
