@@ -75,7 +75,7 @@ describe('the alerts, checked by promtool', () => {
 
   test('have a scrape configuration in the docs that Prometheus accepts', async () => {
     const docs = readFileSync(join(ROOT, 'docs/metrics.md'), 'utf8');
-    const [, example = ''] = /```yaml\n([\s\S]+?)```/.exec(docs) ?? [];
+    const [, example = ''] = /```yaml\n(rule_files:[\s\S]+?)```/.exec(docs) ?? [];
     const directory = await createTemporaryDirectory('prometheus-config');
     const config = join(directory.path, 'prometheus.yaml');
     await writeFile(config, withoutDiscovery(example));
