@@ -70,5 +70,11 @@ test("only the pages that build from a checkout run Helm on the checkout's chart
   const pages = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' }).filter(
     (name) => name.endsWith('.md') && /helm .* deploy\/chart/.test(readPage(`docs/${name}`)),
   );
-  expect(pages.toSorted()).toEqual(['install/platforms.md', 'installation.md', 'tutorial.md', 'upgrading.md']);
+  expect(pages.toSorted()).toEqual([
+    'install/platforms.md',
+    'installation.md',
+    'metrics.md',
+    'tutorial.md',
+    'upgrading.md',
+  ]);
 });
