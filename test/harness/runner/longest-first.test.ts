@@ -1,17 +1,24 @@
 import { expect, test } from 'vitest';
 import { sortLongestFirst } from './longest-first.ts';
 
-test('starts with the largest files, and groups files of similar size by project', () => {
-  const files = [
-    { project: 'e2e', bytes: 5_000 },
-    { project: 'e2e', bytes: 40_000 },
-    { project: 'integration', bytes: 8_000 },
-    { project: 'integration', bytes: 30_000 },
+test('starts with the longest files, and groups files of similar duration by project', () => {
+  const sorted = [
+    { project: 'integration', seconds: 140 },
+    { project: 'e2e', seconds: 60 },
+    { project: 'e2e', seconds: 40 },
+    { project: 'integration', seconds: 50 },
+    { project: 'e2e', seconds: 0 },
   ];
-  expect(sortLongestFirst(files)).toStrictEqual([
-    { project: 'e2e', bytes: 40_000 },
-    { project: 'integration', bytes: 30_000 },
-    { project: 'e2e', bytes: 5_000 },
-    { project: 'integration', bytes: 8_000 },
-  ]);
+  expect(sortLongestFirst(sorted.toReversed())).toStrictEqual(sorted);
+});
+
+test('runs the projects without processes first, one after the other', () => {
+  const sorted = [
+    { project: 'model', seconds: 90 },
+    { project: 'model', seconds: 2 },
+    { project: 'unit', seconds: 40 },
+    { project: 'unit', seconds: 1 },
+    { project: 'e2e', seconds: 300 },
+  ];
+  expect(sortLongestFirst(sorted.toReversed())).toStrictEqual(sorted);
 });

@@ -1,48 +1,44 @@
-import { stat } from 'node:fs/promises';
+import { relative } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { findMeasurement, readMeasurements, RECORDED_FILE } from './measurements.ts';
 
-/** Run time relative to file size. e2e files also have to start an API server. */
-const WEIGHTS: Readonly<Record<string, number>> = { integration: 1, e2e: 1.5, oldest: 1.5 };
+/** The projects whose files mostly wait for real processes, and share their workers. */
+const WAITING_PROJECTS = new Set(['integration', 'e2e', 'oldest']);
 
-/** Short files that wait for a minute or more, and the size that they count as. */
-const WAITING = /\/(alerts|claims|control-plane|controllers|install|last-copy|operators)\.test\.ts$/;
-const WAITING_BYTES = 20_000;
+/** A file that was never measured may be slow, so it starts early. */
+const UNMEASURED_SECONDS = 60;
 
-export interface Sized {
+export interface Timed {
   readonly project: string;
-  readonly bytes: number;
+  readonly seconds: number;
 }
 
 /**
- * Sorts the longest files of all projects first, so that no worker waits long for the last one. File size is a good
- * enough estimate on every machine. Files of similar size are grouped by project, because a worker is reused only
- * within a project.
+ * Sorts the longest files first, so that no worker waits long for the last one. A worker is reused only within a
+ * project. So the projects that keep a CPU busy run one after the other, and the others alternate only between files
+ * of very different durations.
  */
-export function sortLongestFirst<T extends Sized>(files: readonly T[]): readonly T[] {
-  const rank = ({ project, bytes }: Sized): number => Math.floor(Math.log2(bytes * (WEIGHTS[project] ?? 1)));
+export function sortLongestFirst<T extends Timed>(files: readonly T[]): T[] {
+  const rank = ({ project, seconds }: Timed): number =>
+    WAITING_PROJECTS.has(project) ? Math.floor(Math.log2(Math.max(seconds, 1))) : Number.MAX_SAFE_INTEGER;
   return files.toSorted(
-    (one, other) => rank(other) - rank(one) || one.project.localeCompare(other.project) || other.bytes - one.bytes,
+    (one, other) => rank(other) - rank(one) || one.project.localeCompare(other.project) || other.seconds - one.seconds,
   );
 }
 
-/** Vitest's default order runs one project after the other, so the longest files of the second would start late. */
+/** Orders the files by their recorded durations. By default, vitest goes by their size in a fresh clone. */
 export class LongestFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sorted = await super.sort(files);
-    const sized = await Promise.all(
-      sorted.filter(isTogether).map(async (file) => {
-        const { size } = await stat(file.moduleId);
-        return {
-          file,
-          project: file.project.name,
-          bytes: WAITING.test(file.moduleId) ? WAITING_BYTES : size,
-        };
-      }),
-    );
-    return [...sorted.filter((file) => !isTogether(file)), ...sortLongestFirst(sized).map(({ file }) => file)];
+  override sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const recorded = readMeasurements(RECORDED_FILE);
+    const timed = files.map((specification) => {
+      const project = specification.project.name;
+      const file = relative(this.ctx.config.root, specification.moduleId);
+      return {
+        specification,
+        project,
+        seconds: findMeasurement(recorded, { project, file })?.seconds ?? UNMEASURED_SECONDS,
+      };
+    });
+    return Promise.resolve(sortLongestFirst(timed).map(({ specification }) => specification));
   }
-}
-
-function isTogether({ project }: TestSpecification): boolean {
-  return Object.hasOwn(WEIGHTS, project.name);
 }
