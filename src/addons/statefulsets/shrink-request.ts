@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isDryRun, parseCaller } from '../../webhook/admission/request.ts';
-import type { Shrink } from './decide-shrink.ts';
+import type { Shrink } from './shrink.ts';
 import {
   getFirstOrdinal,
   getPodRevision,

@@ -10,7 +10,8 @@ import {
   type ObjectRequest,
   type ObjectReporter,
 } from '../../webhook/admission/object-reviews.ts';
-import { decideWithEtcd, decideWithoutEtcd, type DataLoss, type ShrinkVerdict } from './decide-shrink.ts';
+import { decideWithEtcd, decideWithoutEtcd, type ShrinkVerdict } from './decide-shrink.ts';
+import type { DataLoss } from './shrink.ts';
 import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER } from '../../decision/last-copy.ts';
 import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';

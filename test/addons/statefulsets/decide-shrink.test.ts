@@ -1,11 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { buildClusterView } from '../../../src/decision/cluster-view.ts';
-import {
-  decideWithEtcd,
-  decideWithoutEtcd,
-  type ClusterObservation,
-  type Shrink,
-} from '../../../src/addons/statefulsets/decide-shrink.ts';
+import { decideWithEtcd, decideWithoutEtcd } from '../../../src/addons/statefulsets/decide-shrink.ts';
+import type { ClusterObservation, Shrink } from '../../../src/addons/statefulsets/shrink.ts';
 import { buildCluster } from '../../decision/described-cluster.ts';
 import { parse } from '../../decision/dsl.ts';
 import { play } from '../../decision/play.ts';
