@@ -41,6 +41,8 @@ const PROCESSES = {
   // Loading the harness anew takes seconds of processor time for each file.
   isolate: false,
   setupFiles: ['test/harness/runner/between-files.ts', 'test/harness/runner/explain-failures.ts'],
+  // Dozens of Go programs share the CPUs. With these settings, they spend less on idle threads and garbage collection.
+  env: { GOMAXPROCS: '1', GOGC: '400' },
   // More workers would overload the processors and cause etcd elections that no test expects.
   maxWorkers: 4,
   sequence: { groupOrder: 1 },

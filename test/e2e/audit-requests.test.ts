@@ -211,6 +211,7 @@ beforeAll(async () => {
   upgraded = await UpgradedCluster.start({
     program: inject('program'),
     revision: RELEASES['0.4.1'],
+    values: VALUES,
     firstHost: 246,
     apiArgs: [
       `--audit-policy-file=${policy}`,
@@ -232,22 +233,33 @@ function kubectl(namespace: string, command: string, ...flags: readonly string[]
   return api.kubectlWith(body, ...command.replace('NS', namespace).split(' '), '-n', namespace, ...flags);
 }
 
-/** Creates a namespace in the row's starting state. */
-async function prepare(
-  namespace: string,
-  { before = [], request, kind, ownsClaims }: Partial<Row> = {},
-): Promise<void> {
+/** Creates a namespace with a protected etcd. */
+async function createNamespace(namespace: string, { kind }: Partial<Row> = {}): Promise<void> {
   await upgraded.runEtcd(namespace, kind === 'ExclusiveLock' ? { 'etcd-guard.io/lock': 'enabled' } : {});
   await api.admin.create(`/api/v1/namespaces/${namespace}/serviceaccounts`, { metadata: { name: 'default' } });
-  await until('etcd is protected', () => isProtected(namespace));
+  await until('etcd is protected', () => isProtected(namespace), { intervalMs: 1_000, timeoutMs: 180_000 });
+}
+
+/** Creates the namespace `PREFIX-INDEX` for each row. Auto-protect takes seconds, so they all wait together. */
+async function createNamespaces(prefix: string, rows: readonly Row[]): Promise<void> {
+  await Promise.all(rows.map((row, index) => createNamespace(`${prefix}-${index}`, row)));
+}
+
+/** Brings the namespace into the row's starting state. */
+async function prepare(namespace: string, { before = [], request, kind, ownsClaims }: Partial<Row>): Promise<void> {
   if ([...before, request].includes(DELETE_STATEFUL_SET)) await waitUntilClaimsOwnGuard(namespace);
   for (const command of before) expect(await kubectl(namespace, command)).toMatchObject({ exitCode: 0 });
   if (kind === 'ExclusiveLock') await lock(namespace);
   if (ownsClaims) await setClaimOwners(namespace);
 }
 
-const readGuard = (namespace: string) =>
-  api.admin.get(`/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`);
+async function createAndPrepare(prefix: string, rows: readonly Row[]): Promise<void> {
+  await createNamespaces(prefix, rows);
+  for (const [index, row] of rows.entries()) await prepare(`${prefix}-${index}`, row);
+}
+
+const getGuardPath = (namespace: string) => `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`;
+const readGuard = (namespace: string) => api.admin.get(getGuardPath(namespace));
 
 /**
  * A PVC becomes an owner shortly after it is recorded. Until then, only the admission policy keeps the garbage
@@ -274,8 +286,8 @@ async function isProtected(namespace: string): Promise<boolean> {
   const guard = await readGuard(namespace).catch(() => null);
   const volumes = toRecord(guard?.status?.['volumes']);
   if (Object.keys(volumes).length < 3 || getField(guard?.spec?.['policy'], 'quorum') !== 'Enforce') return false;
-  const byWebhook = await tryDryRun(namespace, deletePod('etcd-0'));
-  const byPolicy = await tryDryRun(namespace, 'delete etcdguard etcd');
+  const byWebhook = await api.admin.tryDelete(`/api/v1/namespaces/${namespace}/pods/etcd-0`);
+  const byPolicy = await api.admin.tryDelete(getGuardPath(namespace));
   return byWebhook.includes('etcd-0 leads') && byPolicy.includes('ValidatingAdmissionPolicy');
 }
 
@@ -395,10 +407,10 @@ const EXIT_CODES = [1, 0, 1, 0, 1, 0, 1, 0, 1, 0, 1, 0];
 const NUMBERED = ROWS.map((row, index) => [row.title, index, row] as const);
 
 describe('enforcing', () => {
-  beforeAll(() => upgraded.cluster.install(...VALUES));
+  beforeAll(() => createNamespaces('enforce', ROWS));
 
   test('check and wait deny the leader and allow a follower', async () => {
-    await prepare('enforce-check');
+    await createNamespace('enforce-check');
     expect(await readExitCodes('enforce-check')).toStrictEqual(EXIT_CODES);
   });
 
@@ -425,10 +437,11 @@ describe('in audit mode', () => {
       async () => (await tryDryRun('enforce-check', 'delete etcdguard etcd')).startsWith('Warning: '),
       { timeoutMs: POLL.timeout },
     );
+    await createNamespaces('audit', ROWS);
   });
 
   test('check and wait keep their exit codes, and check names the mode', async () => {
-    await prepare('audit-check');
+    await createNamespace('audit-check');
     expect(await readExitCodes('audit-check')).toStrictEqual(EXIT_CODES);
     for (const via of ['direct', 'webhook']) {
       const args = ['check', 'etcd-0', '-n=audit-check', `--via=${via}`];
@@ -489,6 +502,7 @@ describe('in audit mode', () => {
       'patch pdb none --subresource=status --type=merge -p {"status":{"observedGeneration":1}}',
       disconnect('etcd-2'),
     ];
+    await createNamespace(namespace);
     await prepare(namespace, { before });
     expect((await kubectl(namespace, evict('etcd-1'))).stderr).toContain('disruption budget');
     expect(await isKept(namespace, 'pod', 'etcd-1')).toBe(true);
@@ -520,18 +534,18 @@ describe('in audit mode, every request is allowed', () => {
 
   beforeAll(async () => {
     await upgraded.cluster.install(...VALUES, 'mode=audit');
-    await prepare('starting');
+    await createNamespace('starting');
   });
 
   test('while etcd-guard hangs', async () => {
-    for (const [index, row] of samples.entries()) await prepare(`hanging-${index}`, row);
+    await createAndPrepare('hanging', samples);
     await upgraded.cluster.withReplicaPaused(async () => {
       expect(await listDenials('hanging', samples)).toStrictEqual([]);
     });
   });
 
   test('while etcd-guard may read nothing, and the errors that enforcing would deny are counted', async () => {
-    for (const [index, row] of samples.entries()) await prepare(`failing-${index}`, row);
+    await createAndPrepare('failing', samples);
     await api.kubectl('delete', 'clusterrolebindings', '-l', 'helm.sh/chart');
     await expect.poll(() => tryDryRun('failing-0', deletePod('etcd-0')), POLL).toContain('(InternalError)');
     expect(await listDenials('failing', samples)).toStrictEqual([]);
@@ -542,7 +556,7 @@ describe('in audit mode, every request is allowed', () => {
   });
 
   test('while etcd-guard is stopped', async () => {
-    for (const [index, row] of ROWS.entries()) await prepare(`stopped-${index}`, row);
+    await createAndPrepare('stopped', ROWS);
     await upgraded.cluster.stopReplica();
     expect(await listDenials('stopped', ROWS)).toStrictEqual([]);
   });

@@ -4,6 +4,7 @@
  */
 
 import { execa } from 'execa';
+import { memoize } from '../runner/memoize.ts';
 
 const FLAGS = ['--unsafe-no-fsync', '--pre-vote'];
 
@@ -11,8 +12,8 @@ const FLAGS = ['--unsafe-no-fsync', '--pre-vote'];
 export const STEADY_VARIABLES = { ETCD_UNSAFE_NO_FSYNC: 'true', ETCD_PRE_VOTE: 'true' } as const;
 
 /** Returns the settings as flags, which later flags can override, or none if this etcd is too old for them. */
-export async function findSteadyFlags(etcd: string): Promise<readonly string[]> {
+export const findSteadyFlags = memoize(async (etcd: string): Promise<readonly string[]> => {
   // The help of etcd 3.4 does not list all the flags that it accepts.
   const { failed } = await execa(etcd, [...FLAGS, '--version'], { reject: false });
   return failed ? [] : FLAGS;
-}
+});

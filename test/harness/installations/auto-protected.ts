@@ -101,11 +101,14 @@ export class AutoProtected {
     program: string,
     {
       prepare,
+      values = [],
       controllers = [],
       apiArgs = [],
       authority,
     }: {
       readonly prepare?: (api: KubeApiserver) => Promise<void>;
+      /** More chart values. */
+      readonly values?: readonly string[];
       readonly controllers?: readonly string[];
       readonly apiArgs?: readonly string[];
       readonly authority?: CertificateAuthority;
@@ -115,7 +118,7 @@ export class AutoProtected {
     const api = await startKubeApiserver({ args: [...network.args, ...apiArgs], authority });
     const cluster = new AutoProtected(program, api, network);
     await prepare?.(api);
-    await cluster.install();
+    await cluster.install(...values);
     cluster.#controllers = await api.startControllerManager(['garbagecollector', CLAIM_PROTECTION, ...controllers]);
     return cluster;
   }

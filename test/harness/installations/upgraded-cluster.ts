@@ -33,24 +33,25 @@ export class UpgradedCluster {
     readonly revision: string;
     /** Helm's flags for the earlier chart. */
     readonly flags?: string;
+    /** More values for today's chart. */
+    readonly values?: readonly string[];
     /** The last byte of etcd-0's loopback address. */
     readonly firstHost: number;
     /** Controllers to run besides the garbage collector. */
     readonly controllers?: readonly string[];
     readonly apiArgs?: readonly string[];
   }): Promise<UpgradedCluster> {
-    const { program, revision, flags = '', firstHost, controllers = [], apiArgs = [] } = options;
+    const { program, revision, flags = '', values = [], firstHost, controllers = [], apiArgs = [] } = options;
     const directory = await createTemporaryDirectory('upgraded');
     const chart = await unpackChart(directory, revision);
     const install = `helm install etcd-guard ${chart} -n etcd-guard --create-namespace ${flags}`;
-    const cluster = await AutoProtected.start(program, {
-      prepare: (api) => pasteHelm(api, directory, install),
-      controllers,
-      apiArgs,
-    });
+    const prepare = (api: KubeApiserver) => pasteHelm(api, directory, install);
     const hosts = [0, 1, 2].map((ordinal) => `127.0.0.${firstHost + ordinal}`);
     const clientPort = await findFreePort(hosts[0]);
-    const etcd = await startEtcdCluster({ members: 3, hosts, clientPort, ...LASTING_LEADER });
+    const [cluster, etcd] = await Promise.all([
+      AutoProtected.start(program, { prepare, values, controllers, apiArgs }),
+      startEtcdCluster({ members: 3, hosts, clientPort, ...LASTING_LEADER }),
+    ]);
     await etcd.moveLeader('etcd-0');
     return new UpgradedCluster(cluster, etcd, directory);
   }

@@ -11,6 +11,7 @@ import { findFreePort } from '../network/loopback.ts';
 import { ManagedProcess } from '../processes/managed-process.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
 import { MissingBinary, requireBinary } from '../programs/require-binary.ts';
+import { memoize } from '../runner/memoize.ts';
 import { storeEtcd } from './store-etcd.ts';
 
 const START_ATTEMPTS = 3;
@@ -35,13 +36,9 @@ export interface Identity {
 
 const ADMIN: Identity = { user: 'kubernetes-admin', groups: ['system:masters'] };
 
-/** Cached, because the lookup runs each of the programs. */
-let found: Promise<string | undefined> | undefined;
-
 /** Starts an API server on loopback with an etcd of its own: empty, without any controller. */
 export async function startKubeApiserver(options: KubeApiserverOptions = {}): Promise<KubeApiserver> {
-  found ??= findKubernetesBinaries();
-  const binaries = await found;
+  const binaries = await findKubernetesBinaries();
   if (binaries === undefined) throw new MissingBinary('kube-apiserver');
   for (let attempt = 1; ; attempt += 1) {
     try {
@@ -261,10 +258,10 @@ const DEFAULT_CONTROLLERS: readonly string[] = [
 ];
 
 /** Older releases open a second, plain port on every address. */
-async function buildNoPlainPortFlags(program: string): Promise<readonly string[]> {
+const buildNoPlainPortFlags = memoize(async (program: string): Promise<readonly string[]> => {
   const { stdout: help } = await execa(program, ['--help']);
   return /^ +--port /m.test(help) ? ['--port=0'] : [];
-}
+});
 
 async function startStore(binaries: string): Promise<EtcdCluster> {
   const own = await storeEtcd(binaries);

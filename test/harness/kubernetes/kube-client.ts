@@ -163,6 +163,12 @@ export class KubeClient {
     await this.requestText('DELETE', path, options);
   }
 
+  /** Sends the dry run of a deletion. Returns its denial, or else its warnings. */
+  async tryDelete(path: string): Promise<string> {
+    const response = await this.#open('DELETE', path, { body: { dryRun: ['All'] } });
+    return readBody(response).then(() => response.headers.warning ?? '', String);
+  }
+
   async list(path: string): Promise<readonly KubeObject[]> {
     const { items } = listSchema.parse(JSON.parse(await this.requestText('GET', path)));
     return (items ?? []).map(toObject);
@@ -206,12 +212,7 @@ export class KubeClient {
   }
 
   async #requestText(method: string, path: string, content: Content): Promise<string> {
-    const response = await this.#open(method, path, content);
-    let text = '';
-    for await (const chunk of response.setEncoding('utf8')) text += String(chunk);
-    const code = response.statusCode ?? 0;
-    if (code >= 400) throw new KubeError(code, text);
-    return text;
+    return readBody(await this.#open(method, path, content));
   }
 
   /**
@@ -281,6 +282,15 @@ export class KubeClient {
       request.end(data);
     });
   }
+}
+
+/** Throws a KubeError for a code of 400 or above. */
+async function readBody(response: IncomingMessage): Promise<string> {
+  let text = '';
+  for await (const chunk of response.setEncoding('utf8')) text += String(chunk);
+  const code = response.statusCode ?? 0;
+  if (code >= 400) throw new KubeError(code, text);
+  return text;
 }
 
 /** Drops what is undefined, as exactOptionalPropertyTypes asks for. */

@@ -1,5 +1,6 @@
 import { execa } from 'execa';
 import { fileURLToPath } from 'node:url';
+import { memoize } from '../runner/memoize.ts';
 
 const SCRIPTS = new URL('../../../scripts/', import.meta.url);
 /** The scripts' exit code when an environment variable has an unusable value. */
@@ -17,12 +18,13 @@ export class InvalidSetting extends Error {
   override readonly name = 'InvalidSetting';
 }
 
-/** Runs one of the scripts that find or fetch a part. Throws only an InvalidSetting. */
-export async function runProvider(
-  script: string,
-  args: readonly string[] = [],
-  showProgress = false,
-): Promise<Provided> {
+/**
+ * Runs one of the scripts that find or fetch a part. Throws only an InvalidSetting. The result is cached, because a
+ * script starts each program that it finds, and would retry a failed download.
+ */
+export const runProvider = memoize(runScript);
+
+async function runScript(script: string, args: readonly string[] = [], showProgress = false): Promise<Provided> {
   const { exitCode, stdout, stderr } = await execa(fileURLToPath(new URL(script, SCRIPTS)), args, {
     reject: false,
     stderr: showProgress ? ['inherit', 'pipe'] : 'pipe',

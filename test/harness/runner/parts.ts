@@ -154,13 +154,8 @@ export function listNeeds(folder: string): Needs {
 /** The files that run a second time, on the oldest supported Kubernetes. */
 export const NEEDS_ON_OLDEST: Needs = OLDEST.map((file) => [file, [...(NEEDS[file] ?? []), 'oldest kubernetes']]);
 
-/** Cached, because another lookup might retry a download. */
-const lookups = new Map<string, Promise<string | undefined>>();
-
 async function findKubernetes(which: '--quick' | '--oldest'): Promise<string> {
-  const found = lookups.get(which) ?? findKubernetesBinaries(which);
-  lookups.set(which, found);
-  const directory = await found;
+  const directory = await findKubernetesBinaries(which);
   if (directory === undefined) throw new MissingBinary('kube-apiserver');
   return directory;
 }
@@ -227,6 +222,7 @@ export function onOldestKubernetes(): Plugin {
       // If the oldest is missing, don't fall back to the current one.
       const found = await findKubernetesBinaries('--oldest');
       project.config.env = {
+        ...project.config.env,
         KUBEBUILDER_ASSETS: found ?? 'no oldest Kubernetes',
         ON_OLDEST_KUBERNETES: 'true',
       };
