@@ -1,5 +1,5 @@
 import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { getField, toRecord } from '../../src/text/json.ts';
@@ -258,6 +258,19 @@ async function createAndPrepare(prefix: string, rows: readonly Row[]): Promise<v
   for (const [index, row] of rows.entries()) await prepare(`${prefix}-${index}`, row);
 }
 
+/** Deletes the EtcdGuards of `createNamespaces`. Otherwise etcd-guard would reconcile them during all later tests. */
+async function deleteGuards(prefix: string): Promise<void> {
+  const guards = await api.admin.list('/apis/etcd-guard.io/v1alpha1/etcdguards');
+  const namespaces = guards.map(({ metadata }) => metadata.namespace ?? '');
+  for (const namespace of namespaces.filter((name) => new RegExp(`^${prefix}-\\d+$`).test(name))) {
+    await api.admin.patch(`/api/v1/namespaces/${namespace}`, {
+      metadata: { labels: { 'etcd-guard.io/protect': 'disabled' } },
+    });
+    // The admission policy sees the label with a delay.
+    await until('the EtcdGuard is deleted', () => api.admin.delete(dirname(getGuardPath(namespace))).then(() => true));
+  }
+}
+
 const getGuardPath = (namespace: string) => `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`;
 const readGuard = (namespace: string) => api.admin.get(getGuardPath(namespace));
 
@@ -408,6 +421,7 @@ const NUMBERED = ROWS.map((row, index) => [row.title, index, row] as const);
 
 describe('enforcing', () => {
   beforeAll(() => createNamespaces('enforce', ROWS));
+  afterAll(() => deleteGuards('enforce'));
 
   test('check and wait deny the leader and allow a follower', async () => {
     await createNamespace('enforce-check');
@@ -439,6 +453,7 @@ describe('in audit mode', () => {
     );
     await createNamespaces('audit', ROWS);
   });
+  afterAll(() => deleteGuards('audit'));
 
   test('check and wait keep their exit codes, and check names the mode', async () => {
     await createNamespace('audit-check');

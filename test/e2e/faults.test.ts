@@ -39,6 +39,8 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       etcd = await cluster.addEtcd({ name: 'etcd', firstHost: 61 });
     });
 
+    afterAll(() => cluster.removeEtcds());
+
     beforeEach(async () => {
       await etcd.makeWhole();
     });
@@ -180,6 +182,8 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       etcd = await cluster.addEtcd({ name: 'moving', firstHost: 71, heartbeatMs: 500, electionTimeoutMs: 2_500 });
     });
 
+    afterAll(() => cluster.removeEtcds());
+
     beforeEach(async () => {
       await etcd.makeWhole();
     });
@@ -279,6 +283,8 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await cluster.api.startControllerManager(['disruption']);
       budgets = `/apis/${await readBudgetVersion(cluster.api)}/namespaces/default/poddisruptionbudgets`;
     });
+
+    afterAll(() => cluster.removeEtcds());
 
     beforeEach(async () => {
       await etcd.makeWhole();

@@ -63,13 +63,16 @@ async function startEtcd({ onTestFinished }: TestContext, options: Partial<State
     podManagementPolicy: 'Parallel',
     ...options,
   });
-  onTestFinished(() => db.stop());
+  onTestFinished(() => db.uninstall());
   await db.apply();
   const [survivor, ...lost] = pods;
   const uids = new Map((await db.listPods()).map(({ metadata }) => [metadata.name, metadata.uid]));
   const isReplaced = async (pod: string): Promise<boolean> => {
     const current = await api.admin.get(`${PODS}/${pod}`);
-    return current.metadata.uid !== uids.get(pod) && getReadiness(current) === 'True';
+    const isNew = current.metadata.uid !== uids.get(pod);
+    if (isNew && getReadiness(current) === 'True') return true;
+    // `until` reports this as the cause of a timeout.
+    throw new Error(`the ${isNew ? 'new' : 'old'} pod has the status ${JSON.stringify(current.status)}`);
   };
   // The pod garbage collector takes up to 80 s for the pods of a deleted Node.
   const waitUntilReplaced = (pod: string) =>

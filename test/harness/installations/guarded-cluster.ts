@@ -163,6 +163,14 @@ export class GuardedCluster {
     return etcd;
   }
 
+  /** Stops the etcd clusters and deletes their EtcdGuards, so that they take no CPU time from later tests. */
+  async removeEtcds(): Promise<void> {
+    for (const etcd of this.#etcds.splice(0)) {
+      await etcd.stop();
+      await this.api.admin.delete(etcd.guardPath);
+    }
+  }
+
   /** Returns both replicas' decisions about this pod since then, in order and without dry runs. */
   listDecisions(pod: string, since: Date): readonly LogLine[] {
     return this.replicas

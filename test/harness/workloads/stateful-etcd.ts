@@ -5,6 +5,7 @@ import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import type { KubeObject } from '../kubernetes/kube-client.ts';
 import { startKubelet, type Kubelet, type KubeletOptions } from '../kubernetes/kubelet.ts';
 import { findFreePort } from '../network/loopback.ts';
+import { until } from '../processes/until.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 
@@ -109,8 +110,27 @@ export class StatefulEtcd {
 
   async stop(): Promise<void> {
     this.#ended.abort();
-    await Promise.all(this.#kubelets.map((kubelet) => kubelet.stop()));
+    await Promise.all([
+      ...this.#kubelets.map((kubelet) => kubelet.stop()),
+      // A kubelet waits for a member that is starting, which takes a minute without a quorum.
+      ...this.etcd.members.map(({ process }) => process.kill()),
+    ]);
     await this.etcd.stop();
+  }
+
+  /** Stops etcd, and deletes the objects that would keep etcd-guard, the controllers and `Heartbeats` busy. */
+  async uninstall(): Promise<void> {
+    await this.stop();
+    const { name } = this.#options;
+    const collections = [
+      `/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards?fieldSelector=metadata.name%3D${name}`,
+      `/apis/apps/v1/namespaces/default/statefulsets?fieldSelector=metadata.name%3D${name}`,
+      `${PODS}?labelSelector=app%3D${name}`,
+      ...this.#kubelets.map(({ nodeName }) => `/api/v1/nodes?fieldSelector=metadata.name%3D${nodeName}`),
+    ];
+    for (const path of collections) {
+      await until(`${path} is deleted`, () => this.#api.admin.delete(path, { gracePeriodSeconds: 0 }).then(() => true));
+    }
   }
 
   #bindPods(): void {
