@@ -30,10 +30,17 @@ function listFiles(project: string, patterns: readonly string[]): string[] {
 /** It only catches tests that hang. */
 const RANDOM_TEST_TIMEOUT_MS = 300_000 * Math.max(FUZZ_TIMES, 1);
 
-// Vitest's default leaves one processor idle, which is half of a machine with two.
-const ALL = '100%';
-
-const SEEDED = { setupFiles: ['test/fakes/seeded-properties.ts'] };
+/** Settings for unit and model, whose tests keep a CPU busy. */
+const IN_MEMORY = {
+  setupFiles: ['test/fakes/seeded-properties.ts'],
+  testTimeout: RANDOM_TEST_TIMEOUT_MS,
+  // No module is mocked, so files can share loaded modules, which halves the time of the unit tests.
+  isolate: false,
+  // Vitest's default leaves one processor idle, which is half of a machine with two.
+  maxWorkers: '100%',
+  // No processor is free for the garbage collector's threads.
+  execArgv: ['--single-threaded-gc'],
+};
 
 /** Settings for integration, e2e and oldest, whose tests mostly wait for real processes. */
 const PROCESSES = {
@@ -68,23 +75,17 @@ export default defineConfig({
           name: 'unit',
           include: ['test/**/*.test.ts'],
           exclude: ['test/integration/**', 'test/e2e/**', ...MODEL],
-          testTimeout: RANDOM_TEST_TIMEOUT_MS,
           hookTimeout: 300_000,
           // A busy machine can miss the default of a second. After ten, the servers' own timeouts would hide a fault.
           expect: { poll: { timeout: 8_000 } },
-          // No module is mocked, so files can share loaded modules, which halves the run time.
-          isolate: false,
-          maxWorkers: ALL,
-          ...SEEDED,
+          ...IN_MEMORY,
         },
       },
       {
         test: {
           name: 'model',
           include: listFiles('model', MODEL),
-          testTimeout: RANDOM_TEST_TIMEOUT_MS,
-          maxWorkers: ALL,
-          ...SEEDED,
+          ...IN_MEMORY,
         },
       },
       {

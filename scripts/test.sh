@@ -354,6 +354,8 @@ needs_kubernetes() { runs main || runs e2e || runs oldest || runs chaos || runs 
 needs_processes() { runs integration || needs_kubernetes; }
 
 setup_node || { failed=1; exit 1; }
+# The checks need none of the programs below, so they run during the downloads.
+if runs check; then start_in_background check; fi
 # Unpacking the oldest Kubernetes is slow, so it happens in the background.
 if runs oldest; then
   scripts/kubernetes.sh --oldest >/dev/null &
@@ -397,13 +399,11 @@ run_chaos_and_demo() {
   if runs demo; then run_demo; fi
 }
 
-# Chaos and the demo mostly wait, so they run beside the checks and the unit tests. Without chaos, the checks run
+# Chaos and the demo mostly wait, so they run beside the unit tests. Without chaos, the checks go on
 # beside the unit tests. These use every core, so at a lower priority the checks would stand still.
 if runs chaos; then
+  [ -z "$background_pid" ] || join
   start_in_background chaos_and_demo
-  if runs check; then run_check; fi
-elif runs check; then
-  start_in_background check
 fi
 if runs demo && ! runs chaos; then run_demo; fi
 run_projects unit model

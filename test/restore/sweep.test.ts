@@ -1,5 +1,5 @@
 // Fails each call of a run in turn, then goes on or undoes, and checks the four promises of docs/repair.md.
-import { describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, test } from 'vitest';
 import type { Task } from '../../src/restore/plan/next-step.ts';
 import { parseRecord } from '../../src/restore/plan/record.ts';
 import { FROM_ARCHIVE, FROM_FILE, runCommand, type Call, type RunOptions } from './fake-ports.ts';
@@ -10,7 +10,11 @@ const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
 const UNDO = { kind: 'undo' } as const;
 
 // Recording where each of its many errors was thrown would take most of the sweep's time.
+const { stackTraceLimit } = Error;
 Error.stackTraceLimit = 3;
+afterAll(() => {
+  Error.stackTraceLimit = stackTraceLimit;
+});
 
 interface Fault {
   readonly when: 'before' | 'after';

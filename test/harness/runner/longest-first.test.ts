@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { sortLongestFirst } from './longest-first.ts';
 
-test('starts with the longest files, and groups files of similar duration by project', () => {
+test('starts with the longest files, and groups the others by project', () => {
   const sorted = [
     { project: 'integration', seconds: 140 },
     { project: 'e2e', seconds: 60 },
     { project: 'e2e', seconds: 40 },
-    { project: 'integration', seconds: 50 },
     { project: 'e2e', seconds: 0 },
+    { project: 'integration', seconds: 50 },
   ];
   expect(sortLongestFirst(sorted.toReversed())).toStrictEqual(sorted);
 });

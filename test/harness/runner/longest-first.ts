@@ -8,6 +8,9 @@ const WAITING_PROJECTS = new Set(['integration', 'e2e', 'oldest']);
 /** A file that was never measured may be slow, so it starts early. */
 const UNMEASURED_SECONDS = 60;
 
+/** Shorter files can't hold up the end of a run for long. */
+const LONG_SECONDS = 100;
+
 export interface Timed {
   readonly project: string;
   readonly seconds: number;
@@ -15,12 +18,11 @@ export interface Timed {
 
 /**
  * Sorts the longest files first, so that no worker waits long for the last one. A worker is reused only within a
- * project. So the projects that keep a CPU busy run one after the other, and the others alternate only between files
- * of very different durations.
+ * project. So the projects run one after the other, except that the long files of all waiting projects start early.
  */
 export function sortLongestFirst<T extends Timed>(files: readonly T[]): T[] {
   const rank = ({ project, seconds }: Timed): number =>
-    WAITING_PROJECTS.has(project) ? Math.floor(Math.log2(Math.max(seconds, 1))) : Number.MAX_SAFE_INTEGER;
+    WAITING_PROJECTS.has(project) ? Number(seconds >= LONG_SECONDS) : Number.MAX_SAFE_INTEGER;
   return files.toSorted(
     (one, other) => rank(other) - rank(one) || one.project.localeCompare(other.project) || other.seconds - one.seconds,
   );
