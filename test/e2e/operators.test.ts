@@ -296,6 +296,8 @@ describe('the protected etcd of an operator', () => {
   test('keeps its quorum if its object is orphaned, and a member’s object is deleted', async ({ expect }) => {
     const pods = await etcd.waitForVoters(3);
     await expect.poll(() => admin.get(guard), POLL).toHaveProperty('metadata.ownerReferences.3');
+    // etcd has grown from one member, so the policy may still be Warn, which would allow both deletions below.
+    await expect.poll(() => admin.get(guard), POLL).toHaveProperty('spec.policy.quorum', 'Enforce');
     await admin.patch(guard, { spec: { policy: { deletionProtection: true } } });
     const leader = await etcd.findLeader();
     const [absent = '', needed = ''] = pods.filter((pod) => pod !== leader);
