@@ -38,8 +38,6 @@ const IN_MEMORY = {
   isolate: false,
   // Vitest's default leaves one processor idle, which is half of a machine with two.
   maxWorkers: '100%',
-  // No processor is free for the garbage collector's threads.
-  execArgv: ['--single-threaded-gc'],
 };
 
 /** Settings for integration, e2e and oldest, whose tests mostly wait for real processes. */
