@@ -105,7 +105,7 @@ export interface KubeClientOptions {
 export class KubeClient {
   readonly #server: URL;
   readonly #agent: Agent;
-  /** Collection paths by `apiVersion kind`, with a placeholder for the namespace. */
+  /** Collection paths by `apiVersion kind`, such as `/api/v1/namespaces/{namespace}/pods`. */
   readonly #collections = new Map<string, string>();
   /** What was applied last, by the object's path. */
   readonly #applied = new Map<string, Readonly<Record<string, unknown>>>();
