@@ -252,7 +252,7 @@ list_shell_scripts() {
 run_check() {
   local shellcheck
   print_heading check
-  run_step format prettier --check --cache .
+  run_step format oxfmt --check
   if shellcheck="$(scripts/shellcheck.sh)"; then
     # shellcheck disable=SC2046  # our own file names hold no blanks
     run_step 'shell scripts' env -u SHELLCHECK_OPTS "$shellcheck" $(list_shell_scripts)

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { format, resolveConfig } from 'prettier';
 import { stringify } from 'yaml';
 import packageJson from '../../package.json' with { type: 'json' };
+import { formatFile } from '../format.ts';
 import { replaceBetween, renderTable } from '../monitoring/tables.ts';
 import { hideOverriddenParts } from './audit-mode.ts';
 import { merge } from './merge.ts';
@@ -38,10 +38,9 @@ export async function generateValueFiles(
 ): Promise<ReadonlyMap<string, string>> {
   const readme = await readFile(join(root, CHART, 'README.md'), 'utf8');
   const chart = await readFile(join(root, CHART, 'Chart.yaml'), 'utf8');
-  const config = await resolveConfig(join(root, 'package.json'));
   return new Map([
-    [`${CHART}/values.yaml`, await format(renderValuesYaml(values), { ...config, parser: 'yaml' })],
-    [`${CHART}/values.schema.json`, await format(JSON.stringify(buildSchema(values)), { ...config, parser: 'json' })],
+    await formatFile(`${CHART}/values.yaml`, renderValuesYaml(values)),
+    await formatFile(`${CHART}/values.schema.json`, JSON.stringify(buildSchema(values))),
     [`${CHART}/README.md`, replaceBetween(readme, 'values', renderValuesTable(values))],
     [`${CHART}/Chart.yaml`, chart.replaceAll(/^((?:appV|v)ersion: ).*$/gm, `$1${packageJson.version}`)],
   ]);

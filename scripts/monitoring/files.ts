@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { format, resolveConfig } from 'prettier';
+import { formatFile } from '../format.ts';
 import { buildDashboard } from './dashboard.ts';
 import { readAlerts, prometheusRule } from './rules.ts';
 import { renderAlertsTable, replaceBetween, renderLabelsTable, renderMetricsTable } from './tables.ts';
@@ -21,13 +21,8 @@ export async function generateFiles(root: string): Promise<ReadonlyMap<string, s
   ];
   const files = [
     ['docs/metrics.md', tables.reduce((text, [name, table]) => replaceBetween(text, name, table), docs)],
-    [`${MONITORING}/prometheus-rule.yaml`, await formatWithPrettier(root, prometheusRule(alerts), 'yaml')],
-    ['deploy/webhook/components/dashboard/etcd-guard.json', await formatWithPrettier(root, buildDashboard(), 'json')],
+    await formatFile(`${MONITORING}/prometheus-rule.yaml`, prometheusRule(alerts)),
+    await formatFile('deploy/webhook/components/dashboard/etcd-guard.json', buildDashboard()),
   ] as const;
   return new Map(files);
-}
-
-async function formatWithPrettier(root: string, text: string, parser: string): Promise<string> {
-  const config = await resolveConfig(join(root, 'package.json'));
-  return format(text, { ...config, parser });
 }

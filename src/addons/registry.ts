@@ -4,7 +4,7 @@ import type { AddOn } from '../serve/add-on.ts';
  * The add-ons, one per line. Each maps the hooks that it implements to a lazy import of their module. No other file
  * imports an add-on, so an add-on can be removed by deleting its line and its folder.
  */
-// prettier-ignore
+// oxfmt-ignore
 export const ADD_ONS: readonly AddOn[] = [
   { serveKubernetes: () => import('./statefulsets/webhook.ts'), metricDescriptions: () => import('./statefulsets/metrics.ts') },
   { serveKubernetes: () => import('./claims/webhook.ts'), metricDescriptions: () => import('./claims/metrics.ts') },

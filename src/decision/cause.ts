@@ -46,7 +46,13 @@ export type PodCause =
 type ErrorCause =
   | {
       readonly kind:
-        'NotSent' | 'NotGrpc' | 'NotTls' | 'ClosedAtOnce' | 'ClosedInHandshake' | 'ClosedAfterHandshake' | 'NoMemberId';
+        | 'NotSent'
+        | 'NotGrpc'
+        | 'NotTls'
+        | 'ClosedAtOnce'
+        | 'ClosedInHandshake'
+        | 'ClosedAfterHandshake'
+        | 'NoMemberId';
     }
   | {
       readonly kind:

@@ -370,7 +370,9 @@ export type Obstacle =
 
 /** The progress of the hand-off for this request's target. */
 export type HandOffState =
-  { readonly kind: 'not-attempted' } | { readonly kind: 'moved' } | { readonly kind: 'failed'; readonly cause: string };
+  | { readonly kind: 'not-attempted' }
+  | { readonly kind: 'moved' }
+  | { readonly kind: 'failed'; readonly cause: string };
 
 /** Everything that a verdict may depend on. */
 export interface SituationForRules {

@@ -19,7 +19,12 @@ import { buildAddMembersAdvice } from '../decision/messages/advice.ts';
  */
 interface Weakness {
   readonly reason:
-    'ClaimTerminating' | 'TooFewVoters' | 'VotersLost' | 'LearnerNotInSync' | 'DataNotPersistent' | 'QuorumOnOneNode';
+    | 'ClaimTerminating'
+    | 'TooFewVoters'
+    | 'VotersLost'
+    | 'LearnerNotInSync'
+    | 'DataNotPersistent'
+    | 'QuorumOnOneNode';
   /** The explanation, without a trailing full stop. */
   readonly sentence: string;
 }

@@ -31,7 +31,8 @@ import { buildFactsFromName } from '../../kubernetes/members/pod-facts.ts';
 
 /** The reasons of the decision table for pods that also apply to claims, plus `DataInUse`. */
 export type ClaimReason =
-  Exclude<Reason, 'PreconditionStale' | 'KnownDown' | 'LeaderProtected' | 'Spared'> | 'DataInUse';
+  | Exclude<Reason, 'PreconditionStale' | 'KnownDown' | 'LeaderProtected' | 'Spared'>
+  | 'DataInUse';
 
 /** A PersistentVolumeClaim that is to be deleted. */
 interface ClaimForRules {

@@ -42,7 +42,8 @@ export async function watch(
 
 /** A report, or the failure that prevented it. */
 type PollResult =
-  { readonly report: StatusReport; readonly failure?: never } | { readonly failure: string; readonly report?: never };
+  | { readonly report: StatusReport; readonly failure?: never }
+  | { readonly failure: string; readonly report?: never };
 
 /** Yields a poll result every second until stopped. */
 async function* pollRepeatedly(

@@ -264,7 +264,8 @@ const NO_CONNECTION: EtcdCluster = {
 
 /** An EtcdGuard object with its parsed content, or with the problem that makes it invalid. */
 export type ParsedGuardObject = { readonly object: KubernetesObject } & (
-  { readonly guard: EtcdGuard; readonly problem?: never } | { readonly guard: null; readonly problem: string }
+  | { readonly guard: EtcdGuard; readonly problem?: never }
+  | { readonly guard: null; readonly problem: string }
 );
 
 export function toParsedGuardObject(object: KubernetesObject, { guard, problem }: ParsedGuard): ParsedGuardObject {

@@ -18,7 +18,15 @@ import type { WalTail } from '../plan/wal.ts';
 export class StepError extends ExpectedError {
   override readonly name = 'StepError';
   readonly code:
-    'damaged' | 'no-room' | 'no-memory' | 'no-trial' | 'changed' | 'node-lost' | 'login' | 'gone' | 'connection';
+    | 'damaged'
+    | 'no-room'
+    | 'no-memory'
+    | 'no-trial'
+    | 'changed'
+    | 'node-lost'
+    | 'login'
+    | 'gone'
+    | 'connection';
 
   constructor(code: StepError['code'], message: string) {
     super(message);

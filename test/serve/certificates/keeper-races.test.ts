@@ -200,7 +200,11 @@ const lossOfTrust = fc.record({
 });
 
 type Interference =
-  'remove ca.key' | 'delete the Secret' | 'empty the Secret' | 'wipe the caBundle' | 'apply the configuration anew';
+  | 'remove ca.key'
+  | 'delete the Secret'
+  | 'empty the Secret'
+  | 'wipe the caBundle'
+  | 'apply the configuration anew';
 type Event = (typeof event extends fc.Arbitrary<infer T> ? T : never) | { readonly kind: Interference };
 
 class Play {
