@@ -26,7 +26,7 @@ export type Core =
 /** A member that the target may be, or null for none. */
 type Reading = MemberId | null;
 
-export interface World {
+export interface ObservedCluster {
   readonly s: Situation;
   readonly guard: Guard;
   readonly heard: readonly { readonly pod: string; readonly status: StatusAnswer }[];
@@ -47,8 +47,8 @@ export function decideNaively(s: Situation): Core {
   const [guard] = s.guards;
   if (guard === undefined) throw new Error('row `not-guarded` covers this');
   if (s.answers === null) return warnOperator(s, decideWithoutAnswers(s, guard));
-  const world = observe(s, guard, s.answers);
-  return combine(listReadings(world).map((id, _, all) => warnOperator(s, judge(world, id, all.length === 1))));
+  const observed = observe(s, guard, s.answers);
+  return combine(listReadings(observed).map((id, _, all) => warnOperator(s, judge(observed, id, all.length === 1))));
 }
 
 function warnOperator(s: Situation, core: Core): Core {
@@ -136,7 +136,7 @@ function isToCome(text: string, nowMs: number): boolean {
 
 // ---- what the answers say ----
 
-export function observe(s: Situation, guard: Guard, answers: ReadonlyMap<string, Answer>): World {
+export function observe(s: Situation, guard: Guard, answers: ReadonlyMap<string, Answer>): ObservedCluster {
   const heard = s.pods.flatMap(({ name }) => {
     const answer = answers.get(name);
     return answer?.kind === 'status' ? [{ pod: name, status: answer }] : [];
@@ -159,7 +159,7 @@ export function observe(s: Situation, guard: Guard, answers: ReadonlyMap<string,
   return { s, guard, heard, clusterId, list, leader: leader ?? null, leaderless };
 }
 
-function isLeaderless(voters: World['heard']): boolean {
+function isLeaderless(voters: ObservedCluster['heard']): boolean {
   return voters.length > 0 && voters.every(({ status }) => status.leader === null);
 }
 
@@ -169,7 +169,7 @@ function isLearnerIn(list: readonly ListedMember[], id: MemberId): boolean {
 
 /** Every list, with its cluster id, that a quorum of its own voters gives: tried one by one. */
 function listAgreedLists(
-  heard: World['heard'],
+  heard: ObservedCluster['heard'],
 ): readonly { readonly clusterId: string; readonly list: readonly ListedMember[] }[] {
   const found = new Map<string, { clusterId: string; list: readonly ListedMember[] }>();
   for (const {
@@ -189,7 +189,7 @@ function listAgreedLists(
   return [...found.values()];
 }
 
-function nameGivenBy(heard: World['heard'], clusterId: string, id: MemberId): MemberId | null | 'silent' {
+function nameGivenBy(heard: ObservedCluster['heard'], clusterId: string, id: MemberId): MemberId | null | 'silent' {
   const names = heard
     .filter(({ status }) => status.id === id && status.clusterId === clusterId)
     .map(({ status }) => status.leader);
@@ -224,20 +224,20 @@ function getTargetPod(s: Situation): PodFacts {
   );
 }
 
-function getStatus(w: World, pod: string): StatusAnswer | null {
-  return w.heard.find((one) => one.pod === pod)?.status ?? null;
+function getStatus(o: ObservedCluster, pod: string): StatusAnswer | null {
+  return o.heard.find((one) => one.pod === pod)?.status ?? null;
 }
 
 /** The members that a pod which gives no Status matches: by URL or host, and by name. */
-function listMatchingIds(w: World, pod: PodFacts): MemberId[] {
-  const list = w.list ?? [];
+function listMatchingIds(o: ObservedCluster, pod: PodFacts): MemberId[] {
+  const list = o.list ?? [];
   const byAddress = list.filter(({ clientAddresses }) => pod.address !== null && clientAddresses.includes(pod.address));
   const byHost = list.filter((member) => isHostOf(pod, member));
   const [sole] = byHost;
   const hostIsClear =
     byHost.length === 1 &&
     sole !== undefined &&
-    !w.s.pods.some((other) => other.name !== pod.name && isHostOf(other, sole));
+    !o.s.pods.some((other) => other.name !== pod.name && isHostOf(other, sole));
   const byUrl = byAddress.length === 1 ? byAddress : hostIsClear ? byHost : [];
   const byName = list.filter(({ name }) => name === pod.name);
   return [...new Set([...byUrl, ...byName].map(({ id }) => id))];
@@ -252,25 +252,25 @@ function isHostOf(pod: PodFacts, member: ListedMember): boolean {
 }
 
 /** Returns the members that a pod claims to be. */
-export function listClaimedIds(w: World, pod: PodFacts): MemberId[] {
-  const status = getStatus(w, pod.name);
-  if (status === null) return listMatchingIds(w, pod);
-  const listed = (w.list ?? []).some(({ id }) => id === status.id);
-  return listed && status.clusterId === w.clusterId ? [status.id] : [];
+export function listClaimedIds(o: ObservedCluster, pod: PodFacts): MemberId[] {
+  const status = getStatus(o, pod.name);
+  if (status === null) return listMatchingIds(o, pod);
+  const listed = (o.list ?? []).some(({ id }) => id === status.id);
+  return listed && status.clusterId === o.clusterId ? [status.id] : [];
 }
 
-export function listReadings(w: World): Reading[] {
-  if (w.list === null) return [null];
-  const others = w.s.pods.filter(({ name }) => name !== w.s.target.name);
-  const claimed = new Set(others.flatMap((pod) => listClaimedIds(w, pod)));
-  const unclaimed = w.list.map(({ id }) => id).filter((id) => !claimed.has(id));
-  const status = getStatus(w, w.s.target.name);
+export function listReadings(o: ObservedCluster): Reading[] {
+  if (o.list === null) return [null];
+  const others = o.s.pods.filter(({ name }) => name !== o.s.target.name);
+  const claimed = new Set(others.flatMap((pod) => listClaimedIds(o, pod)));
+  const unclaimed = o.list.map(({ id }) => id).filter((id) => !claimed.has(id));
+  const status = getStatus(o, o.s.target.name);
   if (status !== null) {
-    const [own] = listClaimedIds(w, getTargetPod(w.s));
+    const [own] = listClaimedIds(o, getTargetPod(o.s));
     if (own === undefined) return [null];
     return claimed.has(own) ? deduplicate([own, ...unclaimed, null]) : [own];
   }
-  const found = listMatchingIds(w, getTargetPod(w.s));
+  const found = listMatchingIds(o, getTargetPod(o.s));
   const [sole] = found;
   if (found.length === 1 && sole !== undefined && !claimed.has(sole)) return [sole];
   return deduplicate([...found, ...unclaimed, null]);
@@ -284,39 +284,39 @@ function deduplicate(all: readonly Reading[]): Reading[] {
 
 type Flaw = 'lag' | 'other';
 
-export function findFlaw(w: World, id: MemberId): Flaw | null {
-  const answers = w.heard.filter(({ status }) => status.id === id && status.clusterId === w.clusterId);
-  if (answers.length === 0 || !isSound(w, id)) return 'other';
-  const going = w.s.pods.some(
+export function findFlaw(o: ObservedCluster, id: MemberId): Flaw | null {
+  const answers = o.heard.filter(({ status }) => status.id === id && status.clusterId === o.clusterId);
+  if (answers.length === 0 || !isSound(o, id)) return 'other';
+  const going = o.s.pods.some(
     (pod) =>
-      listClaimedIds(w, pod).includes(id) && (pod.terminating || pod.pending === true || isReserved(w.s, pod.name)),
+      listClaimedIds(o, pod).includes(id) && (pod.terminating || pod.pending === true || isReserved(o.s, pod.name)),
   );
   if (going) return 'other';
   const lags =
-    answers.some(({ status }) => getLag(w, status) >= BigInt(w.guard.policy.maxRaftLag)) &&
-    !answers.every(({ pod }) => w.s.proof?.get(pod)?.served === true);
+    answers.some(({ status }) => getLag(o, status) >= BigInt(o.guard.policy.maxRaftLag)) &&
+    !answers.every(({ pod }) => o.s.proof?.get(pod)?.served === true);
   return lags ? 'lag' : null;
 }
 
 /** It answers, follows the leader, and has a list and data like the others'. */
-export function isSound(w: World, id: MemberId): boolean {
-  const answers = w.heard.filter(({ status }) => status.id === id && status.clusterId === w.clusterId);
-  const print = w.list === null ? '' : fingerprint(w.clusterId ?? '', w.list);
+export function isSound(o: ObservedCluster, id: MemberId): boolean {
+  const answers = o.heard.filter(({ status }) => status.id === id && status.clusterId === o.clusterId);
+  const print = o.list === null ? '' : fingerprint(o.clusterId ?? '', o.list);
   const sound = answers.every(
     ({ status }) =>
       status.memberList !== null &&
       fingerprint(status.clusterId, status.memberList) === print &&
-      status.leader === w.leader,
+      status.leader === o.leader,
   );
-  const corrupt = w.heard.some(({ status }) => status.clusterId === w.clusterId && status.corrupt.includes(id));
+  const corrupt = o.heard.some(({ status }) => status.clusterId === o.clusterId && status.corrupt.includes(id));
   return answers.length > 0 && sound && !corrupt;
 }
 
-function getLag(w: World, status: StatusAnswer): bigint {
-  const voters = listVoters(w.list ?? []);
+function getLag(o: ObservedCluster, status: StatusAnswer): bigint {
+  const voters = listVoters(o.list ?? []);
   let highest = 0n;
-  for (const one of w.heard) {
-    const counts = one.status.clusterId === w.clusterId && voters.includes(one.status.id);
+  for (const one of o.heard) {
+    const counts = one.status.clusterId === o.clusterId && voters.includes(one.status.id);
     if (counts && one.status.raftIndex > highest) highest = one.status.raftIndex;
   }
   return highest - status.appliedIndex;
@@ -333,33 +333,33 @@ interface After {
 }
 
 /** Clause "A lost node": the member is unreachable there, and its data follows the pod. */
-function leavesNodeWithData(w: World): boolean {
-  const { onLostNode, data, writesOnlyToClaims } = w.s.target;
+function leavesNodeWithData(o: ObservedCluster): boolean {
+  const { onLostNode, data, writesOnlyToClaims } = o.s.target;
   const follows = {
     retained: !('onHostPath' in data),
-    unknown: writesOnlyToClaims === true && !isVolumeLost(w.s),
+    unknown: writesOnlyToClaims === true && !isVolumeLost(o.s),
     lost: false,
   };
-  return onLostNode === true && isTargetSilent(w) && follows[data.kind];
+  return onLostNode === true && isTargetSilent(o) && follows[data.kind];
 }
 
-function listPodsThatMayForget(w: World): readonly PodFacts[] {
-  const atRisk = w.s.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined);
-  if (!leavesNodeWithData(w)) return atRisk;
+function listPodsThatMayForget(o: ObservedCluster): readonly PodFacts[] {
+  const atRisk = o.s.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined);
+  if (!leavesNodeWithData(o)) return atRisk;
   return atRisk.filter((pod) => !pod.isKeptFromCollector);
 }
 
-function computeAfter(w: World, id: Reading): After {
-  const voters = listVoters(w.list ?? []);
-  const mayForget = listPodsThatMayForget(w);
+function computeAfter(o: ObservedCluster, id: Reading): After {
+  const voters = listVoters(o.list ?? []);
+  const mayForget = listPodsThatMayForget(o);
   const others = voters.filter(
-    (voter) => voter !== id && !mayForget.some((pod) => listClaimedIds(w, pod).includes(voter)),
+    (voter) => voter !== id && !mayForget.some((pod) => listClaimedIds(o, pod).includes(voter)),
   );
-  const isHealthy = id !== null && voters.includes(id) && findFlaw(w, id) === null;
-  const expected = isHealthy ? (w.guard.voters ?? 0) : 0;
+  const isHealthy = id !== null && voters.includes(id) && findFlaw(o, id) === null;
+  const expected = isHealthy ? (o.guard.voters ?? 0) : 0;
   return {
-    members: others.filter((voter) => findFlaw(w, voter) === null),
-    laggards: others.filter((voter) => findFlaw(w, voter) === 'lag'),
+    members: others.filter((voter) => findFlaw(o, voter) === null),
+    laggards: others.filter((voter) => findFlaw(o, voter) === 'lag'),
     quorum: majority(Math.max(voters.length, expected)),
   };
 }
@@ -367,98 +367,98 @@ function computeAfter(w: World, id: Reading): After {
 // ---- the proof ----
 
 /** Everybody that may count is asked at once; those that lag are among them. */
-function askForProof(w: World, after: After): Core | null {
-  if (w.s.proof !== null || w.s.obstacle !== null) return null;
+function askForProof(o: ObservedCluster, after: After): Core | null {
+  if (o.s.proof !== null || o.s.obstacle !== null) return null;
   const members = [...after.members, ...after.laggards];
   if (members.length === 0) return null;
-  const pods = members.flatMap((id) => listPodsAnsweringAs(w, id));
+  const pods = members.flatMap((id) => listPodsAnsweringAs(o, id));
   return { kind: 'prove', pods };
 }
 
-export function listPodsAnsweringAs(w: World, id: MemberId): string[] {
-  return w.heard.filter(({ status }) => status.id === id && status.clusterId === w.clusterId).map(({ pod }) => pod);
+export function listPodsAnsweringAs(o: ObservedCluster, id: MemberId): string[] {
+  return o.heard.filter(({ status }) => status.id === id && status.clusterId === o.clusterId).map(({ pod }) => pod);
 }
 
-function listProven(w: World, after: After): readonly MemberId[] {
+function listProven(o: ObservedCluster, after: After): readonly MemberId[] {
   return after.members.filter((id) =>
-    listPodsAnsweringAs(w, id).every((pod) => {
-      const given = w.s.proof?.get(pod);
+    listPodsAnsweringAs(o, id).every((pod) => {
+      const given = o.s.proof?.get(pod);
       return (
         given?.served === true &&
         given.statusAfterRead?.id === id &&
-        given.statusAfterRead.clusterId === w.clusterId &&
-        given.statusAfterRead.leader === w.leader
+        given.statusAfterRead.clusterId === o.clusterId &&
+        given.statusAfterRead.leader === o.leader
       );
     }),
   );
 }
 
-export function isProofValid(w: World, target: MemberId, after: After): boolean {
-  const going = w.s.pods.some(
+export function isProofValid(o: ObservedCluster, target: MemberId, after: After): boolean {
+  const going = o.s.pods.some(
     (pod) =>
-      w.leader !== null && listClaimedIds(w, pod).includes(w.leader) && (pod.terminating || isReserved(w.s, pod.name)),
+      o.leader !== null && listClaimedIds(o, pod).includes(o.leader) && (pod.terminating || isReserved(o.s, pod.name)),
   );
-  const proven = listProven(w, after);
-  const need = Math.min(majority(listVoters(w.list ?? []).length), after.members.length);
-  const words = [...(w.s.proof?.values() ?? [])].map((given) => given.statusAfterRead);
+  const proven = listProven(o, after);
+  const need = Math.min(majority(listVoters(o.list ?? []).length), after.members.length);
+  const words = [...(o.s.proof?.values() ?? [])].map((given) => given.statusAfterRead);
   const elected =
-    target !== w.leader && words.some((word) => word?.leader === target && word.clusterId === w.clusterId);
+    target !== o.leader && words.some((word) => word?.leader === target && word.clusterId === o.clusterId);
   return !going && !elected && proven.length > 0 && proven.length >= need;
 }
 
 // ---- the rows, for one reading ----
 
-function judge(w: World, id: Reading, alone: boolean): Core {
+function judge(o: ObservedCluster, id: Reading, alone: boolean): Core {
   return (
-    judgeFinished(w, id) ??
-    decideWithoutEtcdOrPhase(w.s, id) ??
-    judgeKnownDown(w, id) ??
-    judgeLostNode(w, id) ??
-    judgeNonMember(w.s, w.guard, w) ??
-    (isLastCopy(w, id) ? { kind: 'deny', reason: 'Unverifiable', member: id } : null) ??
-    judgeHungMember(w, id) ??
-    judgeByAnswers(w, id, alone)
+    judgeFinished(o, id) ??
+    decideWithoutEtcdOrPhase(o.s, id) ??
+    judgeKnownDown(o, id) ??
+    judgeLostNode(o, id) ??
+    judgeNonMember(o.s, o.guard, o) ??
+    (isLastCopy(o, id) ? { kind: 'deny', reason: 'Unverifiable', member: id } : null) ??
+    judgeHungMember(o, id) ??
+    judgeByAnswers(o, id, alone)
   );
 }
 
-function judgeByAnswers(w: World, id: Reading, alone: boolean): Core {
-  return judgeFounder(w) ?? judgeUnclear(w, id) ?? decideAsMember(w, id, alone);
+function judgeByAnswers(o: ObservedCluster, id: Reading, alone: boolean): Core {
+  return judgeFounder(o) ?? judgeUnclear(o, id) ?? decideAsMember(o, id, alone);
 }
 
-function isTargetSilent({ s }: World): boolean {
+function isTargetSilent({ s }: ObservedCluster): boolean {
   return (s.answers?.get(s.target.name)?.kind ?? 'silent') === 'silent';
 }
 
-function judgeFinished(w: World, id: Reading): Core | null {
+function judgeFinished(o: ObservedCluster, id: Reading): Core | null {
   // What stands for a member can't tell of its end.
-  if (w.guard.membersRunOnNodes) return null;
-  const applies = w.s.target.finished && !isVolumeLost(w.s) && isTargetSilent(w) && !isNamedLeader(w);
-  return applies ? allow(w.s, 'NotRunningHere', id, 'ifPossible') : null;
+  if (o.guard.membersRunOnNodes) return null;
+  const applies = o.s.target.finished && !isVolumeLost(o.s) && isTargetSilent(o) && !isNamedLeader(o);
+  return applies ? allow(o.s, 'NotRunningHere', id, 'ifPossible') : null;
 }
 
-function judgeKnownDown(w: World, id: Reading): Core | null {
-  const { downCause, data } = w.s.target;
-  const { members, quorum } = computeAfter(w, id);
-  const lasting = w.s.target.keepsMounts ? ['retained', 'unknown'] : ['retained'];
-  const kept = lasting.includes(data.kind) || (w.leader !== null && members.length >= quorum && !isLastCopy(w, id));
-  const evidence = w.guard.membersRunOnNodes ? ['NodeOutOfService'] : ['NodeOutOfService', 'ContainersEnded'];
-  const mayGo = [isTargetSilent(w), kept, !isVolumeLost(w.s)].every(Boolean) || isLeftByPause(w);
-  return evidence.includes(downCause ?? '') && mayGo ? allow(w.s, 'KnownDown', id, 'ifPossible') : null;
+function judgeKnownDown(o: ObservedCluster, id: Reading): Core | null {
+  const { downCause, data } = o.s.target;
+  const { members, quorum } = computeAfter(o, id);
+  const lasting = o.s.target.keepsMounts ? ['retained', 'unknown'] : ['retained'];
+  const kept = lasting.includes(data.kind) || (o.leader !== null && members.length >= quorum && !isLastCopy(o, id));
+  const evidence = o.guard.membersRunOnNodes ? ['NodeOutOfService'] : ['NodeOutOfService', 'ContainersEnded'];
+  const mayGo = [isTargetSilent(o), kept, !isVolumeLost(o.s)].every(Boolean) || isLeftByPause(o);
+  return evidence.includes(downCause ?? '') && mayGo ? allow(o.s, 'KnownDown', id, 'ifPossible') : null;
 }
 
 /** Clause "A lost node". */
-function judgeLostNode(w: World, id: Reading): Core | null {
-  const { proof, obstacle } = w.s;
-  const naming = w.heard.filter(({ status }) => status.leader !== null).map(({ pod }) => pod);
-  const conditions = [leavesNodeWithData(w), !w.guard.membersRunOnNodes, w.leader === null];
+function judgeLostNode(o: ObservedCluster, id: Reading): Core | null {
+  const { proof, obstacle } = o.s;
+  const naming = o.heard.filter(({ status }) => status.leader !== null).map(({ pod }) => pod);
+  const conditions = [leavesNodeWithData(o), !o.guard.membersRunOnNodes, o.leader === null];
   if (conditions.includes(false)) return null;
   if (naming.length > 0 && proof === null) return obstacle === null ? { kind: 'prove', pods: naming } : null;
   const mayRun = naming.some((pod) => proof?.get(pod)?.served !== false);
-  return mayRun ? null : allow(w.s, 'KnownDown', id, 'ifPossible');
+  return mayRun ? null : allow(o.s, 'KnownDown', id, 'ifPossible');
 }
 
 /** Clause "etcd's own operator": what the garbage collector finds when etcd has stopped. */
-function isLeftByPause({ s, guard }: World): boolean {
+function isLeftByPause({ s, guard }: ObservedCluster): boolean {
   if (s.request.user.name !== 'system:serviceaccount:kube-system:generic-garbage-collector') return false;
   if (!s.target.customOwner || guard.policy.shutdown !== 'Allow') return false;
   const answering = [...(s.answers ?? [])].filter(([, { kind }]) => kind !== 'silent');
@@ -466,174 +466,174 @@ function isLeftByPause({ s, guard }: World): boolean {
 }
 
 /** The last good copy: data that would be lost with the pod, and that the others can't be shown to have. */
-function isLastCopy(w: World, id: Reading): boolean {
-  if (w.s.target.data.kind === 'retained' || leavesNodeWithData(w) || w.list === null) return false;
-  if (id !== null && listVoters(w.list ?? []).includes(id) && hasUnnamedAlarm(w)) return true;
-  return isAheadOfOthers(w, [w.s.target.name], getTargetPod(w.s).dataRecord);
+function isLastCopy(o: ObservedCluster, id: Reading): boolean {
+  if (o.s.target.data.kind === 'retained' || leavesNodeWithData(o) || o.list === null) return false;
+  if (id !== null && listVoters(o.list ?? []).includes(id) && hasUnnamedAlarm(o)) return true;
+  return isAheadOfOthers(o, [o.s.target.name], getTargetPod(o.s).dataRecord);
 }
 
-export function hasUnnamedAlarm(w: World): boolean {
-  return w.heard.some(({ status }) => status.clusterId === w.clusterId && status.hasCorruptAlarmWithoutMember);
+export function hasUnnamedAlarm(o: ObservedCluster): boolean {
+  return o.heard.some(({ status }) => status.clusterId === o.clusterId && status.hasCorruptAlarmWithoutMember);
 }
 
 /** True unless some other voter has got as far as the volume of these pods, by their answer or else by its record. */
-export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: DataRecord): boolean {
-  const answers = pods.flatMap((pod) => getStatus(w, pod) ?? []);
-  return answers.length === 0 ? isAhead(w, pods, undefined, recorded) : answers.some((live) => isAhead(w, pods, live));
+export function isAheadOfOthers(o: ObservedCluster, pods: readonly string[], recorded?: DataRecord): boolean {
+  const answers = pods.flatMap((pod) => getStatus(o, pod) ?? []);
+  return answers.length === 0 ? isAhead(o, pods, undefined, recorded) : answers.some((live) => isAhead(o, pods, live));
 }
 
-function isAhead(w: World, pods: readonly string[], live?: StatusAnswer, recorded?: DataRecord): boolean {
-  const isFollowing = (status: StatusAnswer): boolean => w.leader === null || status.leader === w.leader;
-  if (live?.clusterId === w.clusterId && isFollowing(live)) {
-    const leaders = [...(w.s.proof?.values() ?? [])]
+function isAhead(o: ObservedCluster, pods: readonly string[], live?: StatusAnswer, recorded?: DataRecord): boolean {
+  const isFollowing = (status: StatusAnswer): boolean => o.leader === null || status.leader === o.leader;
+  if (live?.clusterId === o.clusterId && isFollowing(live)) {
+    const leaders = [...(o.s.proof?.values() ?? [])]
       .flatMap(({ served, statusAfterRead }) => (served ? (statusAfterRead ?? []) : []))
-      .filter(({ id, clusterId }) => id === w.leader && clusterId === w.clusterId);
+      .filter(({ id, clusterId }) => id === o.leader && clusterId === o.clusterId);
     return leaders.some(({ raftIndex }) => raftIndex < live.raftIndex);
   }
   const known = live ?? recorded;
   if (known === undefined) return false;
-  return !w.heard.some(
+  return !o.heard.some(
     ({ pod, status }) =>
       !pods.includes(pod) &&
       isFollowing(status) &&
-      status.clusterId === w.clusterId &&
-      listVoters(w.list ?? []).includes(status.id) &&
+      status.clusterId === o.clusterId &&
+      listVoters(o.list ?? []).includes(status.id) &&
       known.clusterId === status.clusterId &&
       known.raftIndex <= status.raftIndex,
   );
 }
 
 /** True if no quorum was ever seen and none is seen now. A transient failure is no reason to rely on that. */
-function wasNeverSeen(s: Situation, guard: Guard, w: World | null): boolean {
-  const isSeenNow = w !== null && w.list !== null && w.leader !== null;
+function wasNeverSeen(s: Situation, guard: Guard, o: ObservedCluster | null): boolean {
+  const isSeenNow = o !== null && o.list !== null && o.leader !== null;
   const passes = ['OutOfTime', 'LedgerUnavailable', 'ReadFailed'].includes(s.obstacle?.kind ?? '');
   return guard.neverSawQuorum === true && !isSeenNow && !passes;
 }
 
 /** Row `no-sign-of-etcd`: no sign of etcd in the pod, nor from any other. */
-function judgeNonMember(s: Situation, guard: Guard, w: World | null): Core | null {
+function judgeNonMember(s: Situation, guard: Guard, o: ObservedCluster | null): Core | null {
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
-  const applies = s.target.noSignOfEtcd && !guard.membersRunOnNodes && !isHeard && wasNeverSeen(s, guard, w);
+  const applies = s.target.noSignOfEtcd && !guard.membersRunOnNodes && !isHeard && wasNeverSeen(s, guard, o);
   return applies ? allowWithNewEntry(s, 'NotAMember') : null;
 }
 
 /** Row `unverifiable`: an only voter that hangs. */
-function judgeHungMember(w: World, id: Reading): Core | null {
-  const { s, guard } = w;
-  if (w.leader !== null || guard.policy.quorum !== 'Warn' || s.target.data.kind !== 'retained') return null;
-  const hasCompany = s.pods.length > 1 || w.heard.some(({ status }) => (status.memberList ?? []).length > 1);
+function judgeHungMember(o: ObservedCluster, id: Reading): Core | null {
+  const { s, guard } = o;
+  if (o.leader !== null || guard.policy.quorum !== 'Warn' || s.target.data.kind !== 'retained') return null;
+  const hasCompany = s.pods.length > 1 || o.heard.some(({ status }) => (status.memberList ?? []).length > 1);
   const isOfOne = guard.hadOneVoter === true && [undefined, 1].includes(guard.voters);
   const isUndisturbed = s.obstacle === null && s.handOff.kind === 'not-attempted';
   return [!hasCompany, isOfOne, isUndisturbed].includes(false) ? null : allow(s, 'Unverifiable', id, 'ifPossible');
 }
 
 /** Clause "A cluster of its own". */
-function judgeFounder(w: World): Core | null {
-  const { s, guard } = w;
-  const own = getStatus(w, s.target.name);
+function judgeFounder(o: ObservedCluster): Core | null {
+  const { s, guard } = o;
+  const own = getStatus(o, s.target.name);
   const conditions = [
     guard.policy.quorum === 'Warn',
-    own === null ? leavesNodeWithData(w) && !guard.membersRunOnNodes : s.target.data.kind === 'retained',
-    listAgreedLists(w.heard).length > 1 || (own !== null && w.list !== null && own.clusterId !== w.clusterId),
+    own === null ? leavesNodeWithData(o) && !guard.membersRunOnNodes : s.target.data.kind === 'retained',
+    listAgreedLists(o.heard).length > 1 || (own !== null && o.list !== null && own.clusterId !== o.clusterId),
     s.obstacle === null && s.handOff.kind === 'not-attempted',
   ];
   return conditions.includes(false) ? null : allow(s, 'Unverifiable', null, 'ifPossible');
 }
 
 /** Row `unverifiable`, and row `quorum-lost` where it stands for it. */
-function judgeUnclear(w: World, id: Reading): Core | null {
-  const lost = w.leader === null && w.leaderless;
-  if (w.list === null)
-    return lost ? { kind: 'deny', reason: 'QuorumLost', member: null } : judgeUnverifiable(w.s, w.guard, null, w);
-  const own = getStatus(w, w.s.target.name);
-  const foreign = own !== null && own.clusterId !== w.clusterId;
-  return foreign || (w.leader === null && !lost) ? judgeUnverifiable(w.s, w.guard, id, w) : null;
+function judgeUnclear(o: ObservedCluster, id: Reading): Core | null {
+  const lost = o.leader === null && o.leaderless;
+  if (o.list === null)
+    return lost ? { kind: 'deny', reason: 'QuorumLost', member: null } : judgeUnverifiable(o.s, o.guard, null, o);
+  const own = getStatus(o, o.s.target.name);
+  const foreign = own !== null && own.clusterId !== o.clusterId;
+  return foreign || (o.leader === null && !lost) ? judgeUnverifiable(o.s, o.guard, id, o) : null;
 }
 
-function decideAsMember(w: World, id: Reading, alone: boolean): Core {
-  if (id === null) return allow(w.s, 'NotAMember', null, 'no');
-  if (!listVoters(w.list ?? []).includes(id)) return allow(w.s, 'Learner', id, 'ifPossible');
-  const after = computeAfter(w, id);
-  if (isAloneAndWarned(w, id)) return allow(w.s, 'QuorumAtRisk', id, 'ifPossible');
-  if (w.leader === id) return judgeLeader(w, id, after, alone);
-  if (isCandidate(w, id)) return { kind: 'deny', reason: 'LeaderProtected', member: id };
-  return judgeSelfNamed(w, id, after) ?? decideAsFollower(w, id, after);
+function decideAsMember(o: ObservedCluster, id: Reading, alone: boolean): Core {
+  if (id === null) return allow(o.s, 'NotAMember', null, 'no');
+  if (!listVoters(o.list ?? []).includes(id)) return allow(o.s, 'Learner', id, 'ifPossible');
+  const after = computeAfter(o, id);
+  if (isAloneAndWarned(o, id)) return allow(o.s, 'QuorumAtRisk', id, 'ifPossible');
+  if (o.leader === id) return judgeLeader(o, id, after, alone);
+  if (isCandidate(o, id)) return { kind: 'deny', reason: 'LeaderProtected', member: id };
+  return judgeSelfNamed(o, id, after) ?? decideAsFollower(o, id, after);
 }
 
-function isAloneAndWarned(w: World, id: MemberId): boolean {
-  const isAlone = w.leader === id && listVoters(w.list ?? []).length === 1;
-  return isAlone && w.guard.policy.quorum === 'Warn' && !isVolumeLost(w.s);
+function isAloneAndWarned(o: ObservedCluster, id: MemberId): boolean {
+  const isAlone = o.leader === id && listVoters(o.list ?? []).length === 1;
+  return isAlone && o.guard.policy.quorum === 'Warn' && !isVolumeLost(o.s);
 }
 
 /** A member that names itself leader, refuted only by a full quorum's proof for another. */
-function judgeSelfNamed(w: World, id: MemberId, after: After): Core | null {
-  const names = w.heard.some(
-    ({ status }) => status.clusterId === w.clusterId && status.id === id && status.leader === status.id,
+function judgeSelfNamed(o: ObservedCluster, id: MemberId, after: After): Core | null {
+  const names = o.heard.some(
+    ({ status }) => status.clusterId === o.clusterId && status.id === id && status.leader === status.id,
   );
   if (!names) return null;
   const mayBeEnough = after.members.length + after.laggards.length >= after.quorum;
-  const step = mayBeEnough ? askForProof(w, after) : null;
+  const step = mayBeEnough ? askForProof(o, after) : null;
   if (step !== null) return step;
-  const refuted = after.members.length >= after.quorum && isProofValid(w, id, after);
+  const refuted = after.members.length >= after.quorum && isProofValid(o, id, after);
   return refuted ? null : { kind: 'deny', reason: 'LeaderProtected', member: id };
 }
 
 /** Any member's answer counts here: an ended pod that is still named as leader is checked more closely. */
-function isNamedLeader(w: World): boolean {
-  const named = w.heard.flatMap(({ status }) => (status.leader === null ? [] : [status.leader]));
-  return w.list === null ? named.length > 0 : listReadings(w).some((id) => id !== null && named.includes(id));
+function isNamedLeader(o: ObservedCluster): boolean {
+  const named = o.heard.flatMap(({ status }) => (status.leader === null ? [] : [status.leader]));
+  return o.list === null ? named.length > 0 : listReadings(o).some((id) => id !== null && named.includes(id));
 }
 
-function isCandidate(w: World, id: MemberId): boolean {
-  return w.s.reservations.some(({ handOffTo }) => handOffTo === id);
+function isCandidate(o: ObservedCluster, id: MemberId): boolean {
+  return o.s.reservations.some(({ handOffTo }) => handOffTo === id);
 }
 
-function judgeLeader(w: World, id: MemberId, after: After, alone: boolean): Core {
+function judgeLeader(o: ObservedCluster, id: MemberId, after: After, alone: boolean): Core {
   const refusal: Core = { kind: 'deny', reason: 'LeaderProtected', member: id };
-  if (!canHandOff(w, id, alone)) return askDoubtful(w, after) ?? refusal;
-  const step = askLaggards(w, after);
+  if (!canHandOff(o, id, alone)) return askDoubtful(o, after) ?? refusal;
+  const step = askLaggards(o, after);
   if (step !== null) return step;
-  if (mustRefuse(w, after) || after.members.length === 0) return refusal;
-  return askForProof(w, after) ?? handOverIfProven(w, id, after) ?? refusal;
+  if (mustRefuse(o, after) || after.members.length === 0) return refusal;
+  return askForProof(o, after) ?? handOverIfProven(o, id, after) ?? refusal;
 }
 
-function handOverIfProven(w: World, id: MemberId, after: After): Core | null {
-  const to = findCandidate(w, after);
-  if (to === null || !isProofValid(w, id, after)) return null;
-  if (w.s.request.dryRun) return decideAsFollower(w, id, after);
-  return { kind: 'handOff', reason: getFollowerReason(w, id, after), to };
+function handOverIfProven(o: ObservedCluster, id: MemberId, after: After): Core | null {
+  const to = findCandidate(o, after);
+  if (to === null || !isProofValid(o, id, after)) return null;
+  if (o.s.request.dryRun) return decideAsFollower(o, id, after);
+  return { kind: 'handOff', reason: getFollowerReason(o, id, after), to };
 }
 
 /** Clause "Members in doubt": before the leader is refused. */
-function askDoubtful(w: World, after: After): Core | null {
+function askDoubtful(o: ObservedCluster, after: After): Core | null {
   const isInDoubt = (id: MemberId): boolean =>
-    w.s.pods.some((pod) => pod.unready === true && listClaimedIds(w, pod).includes(id)) ||
-    w.heard.some(({ status }) => status.id === id && status.clusterId === w.clusterId && getLag(w, status) > 0n);
+    o.s.pods.some((pod) => pod.unready === true && listClaimedIds(o, pod).includes(id)) ||
+    o.heard.some(({ status }) => status.id === id && status.clusterId === o.clusterId && getLag(o, status) > 0n);
   const mayBeEnough = after.members.length + after.laggards.length >= after.quorum;
-  return mayBeEnough && after.members.some(isInDoubt) ? askForProof(w, after) : null;
+  return mayBeEnough && after.members.some(isInDoubt) ? askForProof(o, after) : null;
 }
 
-function canHandOff(w: World, id: MemberId, alone: boolean): boolean {
-  const { s } = w;
+function canHandOff(o: ObservedCluster, id: MemberId, alone: boolean): boolean {
+  const { s } = o;
   return (
     alone &&
-    getStatus(w, s.target.name)?.id === id &&
+    getStatus(o, s.target.name)?.id === id &&
     s.handOff.kind === 'not-attempted' &&
     s.obstacle === null &&
     !isOwnEntryUnused(s) &&
-    !isCandidate(w, id) &&
-    !hasUnnamedAlarm(w) &&
-    isHandOffEnabled(s, w.guard)
+    !isCandidate(o, id) &&
+    !hasUnnamedAlarm(o) &&
+    isHandOffEnabled(s, o.guard)
   );
 }
 
 /** Clause "The successor": each criterion keeps the best of those that are left. */
-function findCandidate(w: World, after: After): MemberId | null {
-  const all = listProven(w, after).map((id) => {
-    const [name = ''] = listPodsAnsweringAs(w, id);
-    const answers = w.heard.filter(({ status }) => status.id === id && status.clusterId === w.clusterId);
-    const lag = Math.max(0, ...answers.map(({ status }) => Number(getLag(w, status))));
-    return { id, name, lag, pod: w.s.pods.find((pod) => pod.name === name) };
+function findCandidate(o: ObservedCluster, after: After): MemberId | null {
+  const all = listProven(o, after).map((id) => {
+    const [name = ''] = listPodsAnsweringAs(o, id);
+    const answers = o.heard.filter(({ status }) => status.id === id && status.clusterId === o.clusterId);
+    const lag = Math.max(0, ...answers.map(({ status }) => Number(getLag(o, status))));
+    return { id, name, lag, pod: o.s.pods.find((pod) => pod.name === name) };
   });
   const ready = keepLowest(all, ({ pod }) => Number(pod?.unready === true));
   const uncordoned = keepLowest(ready, ({ pod }) => Number(pod?.cordoned === true));
@@ -676,36 +676,36 @@ function isController(user: string): boolean {
   ].includes(account);
 }
 
-function getFollowerReason(w: World, id: MemberId, after: After): Reason {
+function getFollowerReason(o: ObservedCluster, id: MemberId, after: After): Reason {
   if (after.members.length < after.quorum) return 'QuorumAtRisk';
-  return findFlaw(w, id) === null ? 'Spared' : 'NothingToLose';
+  return findFlaw(o, id) === null ? 'Spared' : 'NothingToLose';
 }
 
-function decideAsFollower(w: World, id: MemberId, after: After): Core {
-  const { s, guard } = w;
-  if (w.leaderless) return { kind: 'deny', reason: 'QuorumLost', member: id };
-  const step = askLaggards(w, after);
+function decideAsFollower(o: ObservedCluster, id: MemberId, after: After): Core {
+  const { s, guard } = o;
+  if (o.leaderless) return { kind: 'deny', reason: 'QuorumLost', member: id };
+  const step = askLaggards(o, after);
   if (step !== null) return step;
-  if (mustRefuse(w, after)) return { kind: 'deny', reason: 'QuorumAtRisk', member: id };
-  if (s.obstacle !== null) return judgeUnverifiable(s, guard, id, w);
-  const proof = askForProof(w, after);
+  if (mustRefuse(o, after)) return { kind: 'deny', reason: 'QuorumAtRisk', member: id };
+  if (s.obstacle !== null) return judgeUnverifiable(s, guard, id, o);
+  const proof = askForProof(o, after);
   if (proof !== null) return proof;
-  if (!isProofValid(w, id, after)) return judgeUnverifiable(s, guard, id, w);
-  return allow(s, findReusedReason(s) ?? getFollowerReason(w, id, after), id, 'required');
+  if (!isProofValid(o, id, after)) return judgeUnverifiable(s, guard, id, o);
+  return allow(s, findReusedReason(s) ?? getFollowerReason(o, id, after), id, 'required');
 }
 
 /** Lag alone never leads to a refusal without asking the member. */
-function askLaggards(w: World, after: After): Core | null {
+function askLaggards(o: ObservedCluster, after: After): Core | null {
   const short = after.members.length < after.quorum;
   const lagAlone = short && after.members.length + after.laggards.length >= after.quorum;
-  return lagAlone ? askForProof(w, after) : null;
+  return lagAlone ? askForProof(o, after) : null;
 }
 
 /** The refusals of row `quorum-at-risk`. */
-function mustRefuse(w: World, after: After): boolean {
+function mustRefuse(o: ObservedCluster, after: After): boolean {
   const short = after.members.length < after.quorum;
-  const refuses = w.guard.policy.quorum === 'Enforce' || isVolumeLost(w.s);
-  return (short && refuses) || isOwnEntryUnused(w.s);
+  const refuses = o.guard.policy.quorum === 'Enforce' || isVolumeLost(o.s);
+  return (short && refuses) || isOwnEntryUnused(o.s);
 }
 
 /** Clause "Unused reservations": stale, and no other pod has been Ready for a shorter time than it has stood. */
@@ -741,13 +741,13 @@ function allowWithNewEntry(s: Situation, reason: Reason, member: MemberId | null
   return { kind: 'allow', reason, member, reserve: s.request.dryRun ? 'no' : 'required' };
 }
 
-function judgeUnverifiable(s: Situation, guard: Guard, member: MemberId | null, w: World | null): Core {
+function judgeUnverifiable(s: Situation, guard: Guard, member: MemberId | null, o: ObservedCluster | null): Core {
   const refused: Core = { kind: 'deny', reason: 'Unverifiable', member };
   // "If the move fails or is not confirmed in time, the request is refused", whatever the policy.
   if (s.handOff.kind !== 'not-attempted' || guard.policy.unknown === 'Deny') return refused;
   if (guard.policy.unknown === 'Allow')
     return isVolumeLost(s) ? refused : allow(s, 'Unverifiable', member, 'ifPossible');
-  return wasNeverSeen(s, guard, w) ? allowWithNewEntry(s, 'Unverifiable', member) : refused;
+  return wasNeverSeen(s, guard, o) ? allowWithNewEntry(s, 'Unverifiable', member) : refused;
 }
 
 /** A refusal in any reading wins, then any request for more facts, and only then an allow. */

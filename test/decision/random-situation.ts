@@ -308,7 +308,7 @@ function buildScene(sketch: SceneSketch): Scene {
   const size = sketch.voters + sketch.learners;
   const podCount = Math.max(1, size + sketch.extraPods - sketch.missingPods);
   const members = Array.from({ length: size }, (_, i) => listedMember(sketch, i, size));
-  const world: Numbered = { sketch, members, leader: getId(sketch.leader % sketch.voters) };
+  const numbered: Numbered = { sketch, members, leader: getId(sketch.leader % sketch.voters) };
   const numbers = Array.from({ length: podCount }, (_, i) => i);
   const target = sketch.target % podCount;
   const { hasSign, ...facts } = sketch.facts;
@@ -340,17 +340,17 @@ function buildScene(sketch: SceneSketch): Scene {
         ...(sketch.neverSawQuorum && { neverSawQuorum: true as const }),
       })),
       pods: numbers.map((i) => podFacts(sketch, i, size)),
-      reservations: buildReservations(world, numbers, target),
+      reservations: buildReservations(numbered, numbers, target),
       answers: null,
       proof: null,
       handOff: buildHandOff(sketch.handOff),
       obstacle: buildObstacle(sketch.obstacle),
       ...(sketch.operatorCheck !== null && { operatorCheck: sketch.operatorCheck }),
     },
-    answers: new Map(numbers.map((i) => [podName(i), buildAnswer(world, i)])),
+    answers: new Map(numbers.map((i) => [podName(i), buildAnswer(numbered, i)])),
     proof: new Map(
       numbers.flatMap((i) => {
-        const proof = buildProof(world, i);
+        const proof = buildProof(numbered, i);
         return proof === null ? [] : [[podName(i), proof]];
       }),
     ),

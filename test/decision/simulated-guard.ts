@@ -101,7 +101,7 @@ export interface Surroundings {
 export const DEFAULT_SURROUNDINGS: Surroundings = { clocksApartMs: 0, requestMs: 60_000 };
 
 /** Everything that two guards share, and the clock. */
-export interface World {
+export interface SharedState {
   readonly cluster: SimulatedCluster;
   readonly random: SeededRandom;
   readonly design: Design;
@@ -152,7 +152,7 @@ export interface Permit {
 }
 
 /** The pods of a lost node stay Ready or don't, whatever their members do. */
-function isShownReady(member: Member, { onLostNodes }: World): boolean {
+function isShownReady(member: Member, { onLostNodes }: SharedState): boolean {
   return onLostNodes.has(member.uid) ? member.index % 2 === 0 : isReady(member);
 }
 
@@ -169,7 +169,7 @@ class OutOfTime extends Error {}
  * with a permit, or with null for a refusal.
  */
 export class SimulatedGuard {
-  readonly #world: World;
+  readonly #shared: SharedState;
   readonly #ask: Ask;
   #handOff: HandOffState = { kind: 'not-attempted' };
   /** The entry that this request made for a hand-off, and the one that stood there before. */
@@ -179,8 +179,8 @@ export class SimulatedGuard {
   #askedAt = 0;
   #seenAt = 0;
 
-  constructor(world: World, ask: Ask) {
-    this.#world = world;
+  constructor(shared: SharedState, ask: Ask) {
+    this.#shared = shared;
     this.#ask = ask;
   }
 
@@ -232,13 +232,13 @@ export class SimulatedGuard {
 
   /** The ledger first, then the pods; null if the pod is gone. */
   *#read(): Generator<void, Situation | null> {
-    const { cluster } = this.#world;
-    this.#version = this.#world.version;
-    const { entries, quorumSeen } = this.#world;
+    const { cluster } = this.#shared;
+    this.#version = this.#shared.version;
+    const { entries, quorumSeen } = this.#shared;
     yield* this.#pause();
     const target = cluster.getMember(this.#ask.pod);
     if (target.uid !== this.#ask.uid) return null;
-    const pods = [...this.#podFacts(), ...(this.#world.surroundings.secondCluster ? [STRAY_POD] : [])];
+    const pods = [...this.#podFacts(), ...(this.#shared.surroundings.secondCluster ? [STRAY_POD] : [])];
     return {
       nowMs: this.#clockMs(),
       request: {
@@ -265,24 +265,24 @@ export class SimulatedGuard {
   }
 
   #podFacts(): readonly PodFacts[] {
-    const { cluster, surroundings } = this.#world;
+    const { cluster, surroundings } = this.#shared;
     const risk = { dataAtRisk: 'on its PVC, whose owner is deleted', isKeptFromCollector: true } as const;
     const pods = cluster.podFacts().map((pod) => (surroundings.deletedOwner ? { ...pod, ...risk } : pod));
     if (surroundings.slowProbes)
       return pods.map((pod) => ({
         ...pod,
         ready: true,
-        readySinceMs: this.#clockMs() - this.#world.random.below(200_000),
+        readySinceMs: this.#clockMs() - this.#shared.random.below(200_000),
       }));
     if (surroundings.collector !== true && surroundings.lostNodes !== true) return pods;
     return pods.map((pod) =>
-      isShownReady(cluster.getMember(pod.name), this.#world) ? { ...pod, ready: true } : { ...pod, unready: true },
+      isShownReady(cluster.getMember(pod.name), this.#shared) ? { ...pod, ready: true } : { ...pod, unready: true },
     );
   }
 
   #dataFacts(): Pick<Situation['target'], 'data' | 'keepsMounts' | 'writesOnlyToClaims'> {
-    const { onEmptyDirs, onHostPaths, hiddenDirectory } = this.#world.surroundings;
-    const seesEmptyDir = onEmptyDirs === true && this.#world.design.data;
+    const { onEmptyDirs, onHostPaths, hiddenDirectory } = this.#shared.surroundings;
+    const seesEmptyDir = onEmptyDirs === true && this.#shared.design.data;
     if (hiddenDirectory) {
       const data = { kind: 'unknown', why: 'a script sets it' } as const;
       return { data, keepsMounts: !seesEmptyDir, writesOnlyToClaims: !seesEmptyDir && !onHostPaths };
@@ -301,24 +301,24 @@ export class SimulatedGuard {
       unscheduled: false,
       finished: false,
       breakGlass: null,
-      downCause: this.#world.containersDown.has(target.pod) ? 'ContainersEnded' : null,
+      downCause: this.#shared.containersDown.has(target.pod) ? 'ContainersEnded' : null,
       ...this.#dataFacts(),
       hasEtcdLabel: true,
-      ...(this.#world.onLostNodes.has(target.uid) && { onLostNode: true }),
-      ...(this.#world.nowMs < this.#world.atZeroUntilMs && { shutDown: true }),
-      ...(this.#world.surroundings.collector && { customOwner: OPERATOR.owner }),
+      ...(this.#shared.onLostNodes.has(target.uid) && { onLostNode: true }),
+      ...(this.#shared.nowMs < this.#shared.atZeroUntilMs && { shutDown: true }),
+      ...(this.#shared.surroundings.collector && { customOwner: OPERATOR.owner }),
     };
   }
 
   #guard(quorumSeen: boolean): Guard {
-    const { shutdown } = this.#world.surroundings;
+    const { shutdown } = this.#shared.surroundings;
     const guard = { namespace: 'default', name: 'etcd', policy: { ...POLICY, shutdown } };
-    if (this.#world.surroundings.acceptsDowntime) {
-      const isOfOne = this.#world.cluster.members.length === 1;
+    if (this.#shared.surroundings.acceptsDowntime) {
+      const isOfOne = this.#shared.cluster.members.length === 1;
       const policy = { ...POLICY, quorum: 'Warn' } as const;
       return { ...guard, policy, ...(isOfOne && { hadOneVoter: true }) };
     }
-    if (this.#world.surroundings.neverSawQuorum !== true) return guard;
+    if (this.#shared.surroundings.neverSawQuorum !== true) return guard;
     const policy = { ...POLICY, unknown: 'AllowUntilSeen' } as const;
     return { ...guard, policy, ...(!quorumSeen && { neverSawQuorum: true }) };
   }
@@ -328,23 +328,23 @@ export class SimulatedGuard {
     const view = getClusterView(situation);
     if (situation.guards[0]?.neverSawQuorum !== true || view === null || !hasQuorum(view)) return false;
     yield* this.#pause();
-    const world = this.#world;
-    if (world.version === this.#version) {
-      world.quorumSeen = true;
-      world.version += 1;
-      world.record(`guard ${this.#ask.guard} sees the first quorum`);
+    const shared = this.#shared;
+    if (shared.version === this.#version) {
+      shared.quorumSeen = true;
+      shared.version += 1;
+      shared.record(`guard ${this.#ask.guard} sees the first quorum`);
     }
     return true;
   }
 
   /** An entry ends with its time, or when its pod is seen to go. */
   #isLive({ pod, uid, atMs }: LedgerEntry): boolean {
-    const member = this.#world.cluster.getMember(pod);
+    const member = this.#shared.cluster.getMember(pod);
     return this.#ageMs(atMs) < LIVES_MS && member.uid === uid && !member.terminating;
   }
 
   #clockMs(): number {
-    const { nowMs, surroundings } = this.#world;
+    const { nowMs, surroundings } = this.#shared;
     return nowMs + (this.#ask.guard === 1 ? surroundings.clocksApartMs : 0);
   }
 
@@ -359,13 +359,13 @@ export class SimulatedGuard {
       isForTarget: uid === this.#ask.uid,
       ageMs: this.#ageMs(atMs),
       reason,
-      handOffTo: this.#world.design.candidates ? handOffTo : null,
+      handOffTo: this.#shared.design.candidates ? handOffTo : null,
     };
   }
 
   *#askMembers(): Generator<void, ReadonlyMap<string, Answer>> {
-    this.#askedAt = this.#world.cluster.moment;
-    const { cluster, random, cutOff, surroundings } = this.#world;
+    this.#askedAt = this.#shared.cluster.moment;
+    const { cluster, random, cutOff, surroundings } = this.#shared;
     const answers = new Map(this.#timedOut);
     for (const member of random.shuffle(cluster.members)) {
       if (answers.has(member.pod)) continue;
@@ -381,7 +381,7 @@ export class SimulatedGuard {
   }
 
   *#askForProof(pods: readonly string[]): Generator<void, ReadonlyMap<string, ProofAnswer>> {
-    const { cluster, random, cutOff, design } = this.#world;
+    const { cluster, random, cutOff, design } = this.#shared;
     const order = random.shuffle(pods);
     const proof = new Map<string, ProofAnswer>();
     for (const pod of order) {
@@ -405,36 +405,36 @@ export class SimulatedGuard {
     yield* this.#pause();
     if (reserve === 'required' && situation.reservations.some((r) => r.isForTarget)) return this.#renew(reason);
     if (reserve !== 'no') return this.#write(reason, null) !== null;
-    const own = this.#world.entries.find(({ uid }) => uid === this.#ask.uid);
+    const own = this.#shared.entries.find(({ uid }) => uid === this.#ask.uid);
     const relies = situation.answers !== null && situation.reservations.some((r) => r.isForTarget);
-    if (!relies || !this.#world.design.keep) return true;
+    if (!relies || !this.#shared.design.keep) return true;
     if (own === undefined || !this.#isLive(own)) return false;
     this.#replace(own, { ...own, reliedOn: true });
     return true;
   }
 
   #renew(reason: Reason): boolean {
-    if (this.#world.design.rewrite && this.#write(reason, null) === null) return false;
-    this.#world.renewed += 1;
+    if (this.#shared.design.rewrite && this.#write(reason, null) === null) return false;
+    this.#shared.renewed += 1;
     return true;
   }
 
   #write(reason: Reason, handOffTo: MemberId | null): LedgerEntry | null {
-    const world = this.#world;
-    if (world.version !== this.#version && world.design.ledger) return null;
+    const shared = this.#shared;
+    if (shared.version !== this.#version && shared.design.ledger) return null;
     const { pod, uid } = this.#ask;
     const entry = { pod, uid, atMs: this.#clockMs(), reason, handOffTo, reliedOn: false };
-    world.record(`guard ${this.#ask.guard} reserves ${pod} (${reason}) for ${handOffTo ?? 'nobody'}`);
-    const others = world.entries.filter((one) => one.uid !== uid && this.#isLive(one));
-    world.entries = [...others, entry];
-    world.version += 1;
+    shared.record(`guard ${this.#ask.guard} reserves ${pod} (${reason}) for ${handOffTo ?? 'nobody'}`);
+    const others = shared.entries.filter((one) => one.uid !== uid && this.#isLive(one));
+    shared.entries = [...others, entry];
+    shared.version += 1;
     return entry;
   }
 
   #replace(before: LedgerEntry, after: LedgerEntry | null): void {
-    const rest = this.#world.entries.filter((entry) => entry !== before);
-    this.#world.entries = after === null ? rest : [...rest, after];
-    this.#world.version += 1;
+    const rest = this.#shared.entries.filter((entry) => entry !== before);
+    this.#shared.entries = after === null ? rest : [...rest, after];
+    this.#shared.version += 1;
   }
 
   /** True: read everything anew. */
@@ -446,7 +446,7 @@ export class SimulatedGuard {
     const entry = this.#write(reason, to.id);
     if (entry === null) return true;
     this.#held = { entry, before };
-    if (other !== null) this.#world.resumed += 1;
+    if (other !== null) this.#shared.resumed += 1;
     yield* this.#pause();
     if (yield* this.#isMoved(from, to)) {
       this.#handOff = { kind: 'moved' };
@@ -459,13 +459,13 @@ export class SimulatedGuard {
 
   /** Asks for the move at some moment, and waits for a while until another leads. */
   *#isMoved(from: HandOffStep['from'], to: HandOffStep['to']): Generator<void, boolean> {
-    const { cluster, random } = this.#world;
-    if (this.#world.surroundings.refusedMoves) return false;
+    const { cluster, random } = this.#shared;
+    if (this.#shared.surroundings.refusedMoves) return false;
     const late = random.below(4);
-    this.#world.onMove(cluster.getMember(to.pod), this.#askedAt);
+    this.#shared.onMove(cluster.getMember(to.pod), this.#askedAt);
     for (let wait = 0; wait < 6; wait += 1) {
       if (wait === late && cluster.moveLeader(cluster.getMember(from.pod), cluster.getMember(to.pod)))
-        this.#world.record(`guard ${this.#ask.guard} moved leadership ${from.pod} -> ${to.pod}`);
+        this.#shared.record(`guard ${this.#ask.guard} moved leadership ${from.pod} -> ${to.pod}`);
       yield* this.#pause();
       const leader = cluster.findLeader();
       if (leader !== null && leader.id !== from.id && wait > late) return true;
@@ -479,16 +479,16 @@ export class SimulatedGuard {
   }
 
   #findOwnEntry(): LedgerEntry | null {
-    return this.#world.entries.find(({ uid }) => uid === this.#ask.uid) ?? null;
+    return this.#shared.entries.find(({ uid }) => uid === this.#ask.uid) ?? null;
   }
 
   *#release(): Generator<void, void> {
     const held = this.#held;
     this.#held = null;
     yield;
-    if (held === null || !this.#world.entries.includes(held.entry)) return;
-    this.#world.record(`guard ${this.#ask.guard} takes back ${held.entry.pod}`);
-    this.#replace(held.entry, this.#world.design.restore ? held.before : null);
+    if (held === null || !this.#shared.entries.includes(held.entry)) return;
+    this.#shared.record(`guard ${this.#ask.guard} takes back ${held.entry.pod}`);
+    this.#replace(held.entry, this.#shared.design.restore ? held.before : null);
   }
 
   #permit({ reason: given, reserve }: Allow, situation: Situation): Permit {
@@ -503,7 +503,7 @@ export class SimulatedGuard {
 
   *#pause(): Generator<void, void> {
     yield;
-    if (this.#world.nowMs - this.#ask.startedMs > TIME_ALLOWED_MS) throw new OutOfTime();
+    if (this.#shared.nowMs - this.#ask.startedMs > TIME_ALLOWED_MS) throw new OutOfTime();
   }
 }
 

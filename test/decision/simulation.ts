@@ -7,7 +7,7 @@ import {
   type Design,
   type Permit,
   type Surroundings,
-  type World,
+  type SharedState,
 } from './simulated-guard.ts';
 
 /** The result of a run. */
@@ -77,7 +77,7 @@ interface Running {
 class Simulation {
   readonly #random: SeededRandom;
   readonly #cluster: SimulatedCluster;
-  readonly #world: World;
+  readonly #shared: SharedState;
   readonly #history: string[] = [];
   readonly #reasons = new Map<string, number>();
   #running: readonly Running[] = [];
@@ -97,7 +97,7 @@ class Simulation {
     this.#random = new SeededRandom(seed);
     this.#cluster = new SimulatedCluster(this.#random.pick([1, 2, 3, 3, 3, 4, 5, 5]));
     const cutOff = surroundings.neverSawQuorum ? this.#cluster.members.map(({ index }) => index) : [];
-    this.#world = {
+    this.#shared = {
       cluster: this.#cluster,
       random: this.#random,
       design,
@@ -119,17 +119,17 @@ class Simulation {
 
   run(): Outcome {
     for (let n = 0; n < EVENTS; n += 1) {
-      this.#world.nowMs += this.#random.oneIn(80) ? this.#random.below(50_000) : this.#random.below(100);
+      this.#shared.nowMs += this.#random.oneIn(80) ? this.#random.below(50_000) : this.#random.below(100);
       this.#runNextEvent();
       this.#cluster.tick();
-      for (const pod of this.#world.containersDown) this.#everDown.add(this.#cluster.getMember(pod).uid);
-      if (this.#world.surroundings.collector) this.#dropWitnesses();
-      if (this.#world.surroundings.lostNodes) this.#dropWitnessesOfLeader();
+      for (const pod of this.#shared.containersDown) this.#everDown.add(this.#cluster.getMember(pod).uid);
+      if (this.#shared.surroundings.collector) this.#dropWitnesses();
+      if (this.#shared.surroundings.lostNodes) this.#dropWitnessesOfLeader();
     }
     const reasons = this.#reasons;
     const permits = [...reasons.values()].reduce((sum, times) => sum + times, 0);
     const moves = [...this.#cluster.elections.values()].filter(({ by }) => by === 'guard');
-    const { resumed, renewed } = this.#world;
+    const { resumed, renewed } = this.#shared;
     const counts = { refusals: this.#refusals, collected: this.#collected, freed: this.#freed, moved: this.#moved };
     return { ...counts, permits, handOffs: moves.length, resumed, renewed, reasons };
   }
@@ -139,14 +139,14 @@ class Simulation {
       const { pod, guard } = running.ask;
       running.witnesses = running.witnesses.filter((member) => {
         if (member.pod === pod) return member.up;
-        return isReady(member) || (isActive(member) && !this.#world.cutOff[guard]?.has(member.index));
+        return isReady(member) || (isActive(member) && !this.#shared.cutOff[guard]?.has(member.index));
       });
     }
   }
 
   #dropWitnessesOfLeader(): void {
     for (const running of this.#running) {
-      const isInReach = ({ index }: Member) => !this.#world.cutOff[running.ask.guard]?.has(index);
+      const isInReach = ({ index }: Member) => !this.#shared.cutOff[running.ask.guard]?.has(index);
       running.witnesses = running.witnesses.filter(
         (member) => member.uid !== null && this.#cluster.isServing(member) && isInReach(member),
       );
@@ -163,7 +163,7 @@ class Simulation {
   }
 
   #record(text: string): void {
-    this.#history.push(`${this.#cluster.moment} ${this.#world.nowMs} ms: ${text}`);
+    this.#history.push(`${this.#cluster.moment} ${this.#shared.nowMs} ms: ${text}`);
   }
 
   // ---- users and guards ----
@@ -181,21 +181,21 @@ class Simulation {
       pod: member.pod,
       uid: member.uid ?? '',
       operation: this.#random.pick(['delete', 'eviction']),
-      startedMs: this.#world.nowMs,
+      startedMs: this.#shared.nowMs,
       byOperator: this.#isFromOperator(),
       byCollector: this.#isFromCollector(),
     };
     this.#record(`guard ${ask.guard} is asked for an ${ask.operation} of ${ask.pod}`);
-    const steps = new SimulatedGuard(this.#world, ask).run();
+    const steps = new SimulatedGuard(this.#shared, ask).run();
     this.#running = [...this.#running, { ask, steps, witnesses: this.#cluster.members }];
   }
 
   #isFromCollector(): boolean {
-    return this.#world.surroundings.collector === true && !this.#random.oneIn(4);
+    return this.#shared.surroundings.collector === true && !this.#random.oneIn(4);
   }
 
   #isFromOperator(): boolean {
-    return this.#world.surroundings.operator === true && this.#random.oneIn(4);
+    return this.#shared.surroundings.operator === true && this.#random.oneIn(4);
   }
 
   #step(): void {
@@ -212,28 +212,28 @@ class Simulation {
     this.#record(`guard ${ask.guard} permits ${ask.pod} (${reason}), asked at ${permit.askedAt}`);
     this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1);
     if (reason === 'Unverifiable' && !this.#risksOnlyDowntime(permit)) {
-      if (this.#world.quorumSeen) this.#fail(`${ask.pod} goes unjudged, though a quorum was seen`);
+      if (this.#shared.quorumSeen) this.#fail(`${ask.pod} goes unjudged, though a quorum was seen`);
       // What becomes of an etcd that no guard has seen is not held against it.
       return this.#record(`something else refuses ${ask.pod}`);
     }
     // A limit that docs/dev/decision.md states: while only the second cluster shows a quorum, it counts as the only one.
-    if (reason === 'NotAMember' && this.#world.surroundings.secondCluster) return;
-    this.#pending = [...this.#pending, { permit, untilMs: ask.startedMs + this.#world.surroundings.requestMs }];
+    if (reason === 'NotAMember' && this.#shared.surroundings.secondCluster) return;
+    this.#pending = [...this.#pending, { permit, untilMs: ask.startedMs + this.#shared.surroundings.requestMs }];
     // With quorum: Warn a repeated request keeps the reason of its reservation, quorum or not.
-    if (!this.#world.surroundings.acceptsDowntime) this.#checkPermit(permit, hasStopped);
+    if (!this.#shared.surroundings.acceptsDowntime) this.#checkPermit(permit, hasStopped);
   }
 
   #checkPermit(permit: Permit, hasStopped: boolean): void {
     const { reason } = permit;
     if (reason === 'Spared' || reason === 'NothingToLose') this.#checkQuorum(permit);
-    if (this.#world.surroundings.shutdown === 'Allow') this.#checkShutdown(permit);
+    if (this.#shared.surroundings.shutdown === 'Allow') this.#checkShutdown(permit);
     if (reason !== 'KnownDown') return;
     this.#checkData(permit, hasStopped);
     this.#checkLostNode(permit, hasStopped);
   }
 
   #checkLostNode({ ask, isRepeat }: Permit, hasStopped: boolean): void {
-    if (isRepeat || !this.#world.onLostNodes.has(ask.uid) || this.#everDown.has(ask.uid)) return;
+    if (isRepeat || !this.#shared.onLostNodes.has(ask.uid) || this.#everDown.has(ask.uid)) return;
     if (!hasStopped) this.#fail(`${ask.pod} may leave its node, though etcd is known to run`);
     if (this.#cluster.findLeader() === null) this.#freed += 1;
   }
@@ -244,30 +244,30 @@ class Simulation {
   }
 
   #risksOnlyDowntime({ ask, askedAt }: Permit): boolean {
-    const { acceptsDowntime, onEmptyDirs, onHostPaths, secondCluster } = this.#world.surroundings;
+    const { acceptsDowntime, onEmptyDirs, onHostPaths, secondCluster } = this.#shared.surroundings;
     if (acceptsDowntime !== true || onEmptyDirs === true) return false;
     if (this.#cluster.members.length === 1) return true;
     if (secondCluster !== true) return false;
     if (this.#cluster.getMember(ask.pod).activeAt >= askedAt) return true;
-    const movesWithData = this.#world.onLostNodes.has(ask.uid) && onHostPaths !== true;
+    const movesWithData = this.#shared.onLostNodes.has(ask.uid) && onHostPaths !== true;
     if (movesWithData) this.#moved += 1;
     return movesWithData;
   }
 
   #checkShutdown({ ask, reason }: Permit): void {
-    const { nowMs, atZeroUntilMs } = this.#world;
+    const { nowMs, atZeroUntilMs } = this.#shared;
     if (['Suspended', 'KnownDown', 'ExemptCaller'].includes(reason)) this.#regardlessMs.set(ask.pod, nowMs);
     if (reason !== 'Suspended' || atZeroUntilMs > ask.startedMs) return;
     this.#fail(`${ask.pod} goes unchecked, though its etcd is to run`);
   }
 
   #checkData({ ask, askedAt }: Permit, hasStopped: boolean): void {
-    if (this.#world.surroundings.onEmptyDirs !== true) return;
+    if (this.#shared.surroundings.onEmptyDirs !== true) return;
     const others = this.#cluster.members.filter(
       ({ pod, activeAt, empty, index }) => pod !== ask.pod && activeAt >= askedAt && !empty && !this.#taken.has(index),
     );
     if (others.length >= this.#cluster.quorum) return;
-    if (hasStopped && ask.byCollector && this.#world.surroundings.shutdown === 'Allow') {
+    if (hasStopped && ask.byCollector && this.#shared.surroundings.shutdown === 'Allow') {
       this.#collected += 1;
       return;
     }
@@ -299,7 +299,8 @@ class Simulation {
   #forgetLate(): void {
     // The API server asks anew if the pod of that name is another one meanwhile.
     this.#pending = this.#pending.filter(
-      ({ untilMs, permit: { ask } }) => untilMs > this.#world.nowMs && this.#cluster.getMember(ask.pod).uid === ask.uid,
+      ({ untilMs, permit: { ask } }) =>
+        untilMs > this.#shared.nowMs && this.#cluster.getMember(ask.pod).uid === ask.uid,
     );
   }
 
@@ -310,7 +311,7 @@ class Simulation {
     this.#pending = this.#pending.filter((one) => one !== pending);
     const { ask } = pending.permit;
     const member = this.#cluster.getMember(ask.pod);
-    const isRefused = this.#world.surroundings.slowProbes ? !this.#random.oneIn(4) : this.#random.oneIn(4);
+    const isRefused = this.#shared.surroundings.slowProbes ? !this.#random.oneIn(4) : this.#random.oneIn(4);
     if (isRefused) return this.#record(`something else refuses ${ask.pod}`);
     if (member.uid !== ask.uid || member.terminating) return;
     if (!['Suspended', 'ExemptCaller'].includes(pending.permit.reason)) this.#checkLeader(pending.permit, member);
@@ -321,9 +322,9 @@ class Simulation {
 
   #checkLeader({ ask, reason, seenAt }: Permit, member: Member): void {
     // It may have led on behind a partition; `#checkLostNode` has made sure that nobody could tell.
-    if (reason === 'KnownDown' && this.#world.onLostNodes.has(ask.uid)) return;
+    if (reason === 'KnownDown' && this.#shared.onLostNodes.has(ask.uid)) return;
     // With quorum: Warn an only voter goes although it leads, and fewer than a quorum may give the proof.
-    if (this.#cluster.findLeader() !== member || this.#world.surroundings.acceptsDowntime) return;
+    if (this.#cluster.findLeader() !== member || this.#shared.surroundings.acceptsDowntime) return;
     const election = this.#cluster.elections.get(member.term);
     const foreseeable = election === undefined || election.by === 'guard';
     if (foreseeable || election.moment <= seenAt) this.#fail(`${ask.pod} is deleted and leads`);
@@ -343,7 +344,7 @@ class Simulation {
       () => this.#restart(member),
       () => Object.assign(member, { paused: false, stalledSince: null }),
       () => this.#cluster.members.forEach((one) => (one.group = 0)),
-      () => this.#world.cutOff.forEach((cut) => cut.clear()),
+      () => this.#shared.cutOff.forEach((cut) => cut.clear()),
     ];
     this.#random.pick(deeds)();
   }
@@ -358,11 +359,11 @@ class Simulation {
     if (member.terminating && member.uid !== null) {
       this.#cluster.stop(member);
       member.uid = null;
-      member.empty = this.#world.surroundings.onEmptyDirs === true;
+      member.empty = this.#shared.surroundings.onEmptyDirs === true;
       this.#record(`${member.pod} is gone`);
     } else if (member.uid === null) {
       this.#cluster.recreate(member);
-      this.#world.containersDown.add(member.pod);
+      this.#shared.containersDown.add(member.pod);
       this.#record(`${member.pod} is made anew`);
     } else {
       this.#restart(member);
@@ -375,7 +376,7 @@ class Simulation {
     if (member.empty && this.#cluster.findLeader() === null) return;
     member.empty = false;
     member.up = true;
-    this.#world.containersDown.delete(member.pod);
+    this.#shared.containersDown.delete(member.pod);
     this.#taken.delete(member.index);
     this.#record(`${member.pod} runs`);
   }
@@ -386,7 +387,7 @@ class Simulation {
       () => this.#crash(member),
       () => (member.paused = true),
       () => (member.group = this.#random.below(2)),
-      () => this.#random.pick(this.#world.cutOff).add(member.index),
+      () => this.#random.pick(this.#shared.cutOff).add(member.index),
       () => this.#cluster.elect(member, 'cluster'),
       () => this.#kill(),
       ...this.#listShutdowns(),
@@ -398,13 +399,13 @@ class Simulation {
 
   /** What stops all of etcd, or makes it look stopped. */
   #listShutdowns(): readonly (() => void)[] {
-    const { collector, shutdown } = this.#world.surroundings;
+    const { collector, shutdown } = this.#shared.surroundings;
     if (collector) return [() => this.#crashAll(), () => this.#cutOffFromAll()];
     return shutdown === undefined ? [] : [() => this.#scaleToZero()];
   }
 
   #listNodeFaults(member: Member): readonly (() => void)[] {
-    const { lostNodes, stalledDisks } = this.#world.surroundings;
+    const { lostNodes, stalledDisks } = this.#shared.surroundings;
     const stall = () => (member.stalledSince ??= this.#cluster.moment);
     if (stalledDisks) return [stall, stall, stall];
     const lose = () => this.#loseNode([member, this.#random.pick(this.#cluster.members)]);
@@ -415,8 +416,8 @@ class Simulation {
   #loseNode(members: readonly Member[]): void {
     const runsOn = this.#random.oneIn(2);
     for (const member of members.filter(({ uid }) => uid !== null)) {
-      this.#world.onLostNodes.add(member.uid);
-      for (const cut of this.#world.cutOff) cut.add(member.index);
+      this.#shared.onLostNodes.add(member.uid);
+      for (const cut of this.#shared.cutOff) cut.add(member.index);
       if (!runsOn) this.#cluster.stop(member);
       this.#record(`the node of ${member.pod} is lost`);
     }
@@ -429,12 +430,12 @@ class Simulation {
 
   #cutOffFromAll(): void {
     const guard = this.#random.below(2);
-    for (const { index } of this.#cluster.members) this.#world.cutOff[guard]?.add(index);
+    for (const { index } of this.#cluster.members) this.#shared.cutOff[guard]?.add(index);
     this.#record(`guard ${guard} reaches no member`);
   }
 
   #scaleToZero(): void {
-    this.#world.atZeroUntilMs = this.#world.nowMs + 2_000;
+    this.#shared.atZeroUntilMs = this.#shared.nowMs + 2_000;
     this.#record('the StatefulSet is scaled to 0, for two seconds');
   }
 
@@ -449,6 +450,6 @@ class Simulation {
   #crash(member: Member): void {
     if (!member.up) return;
     this.#cluster.stop(member);
-    if (this.#random.oneIn(2)) this.#world.containersDown.add(member.pod);
+    if (this.#random.oneIn(2)) this.#shared.containersDown.add(member.pod);
   }
 }

@@ -8,7 +8,7 @@ import { DemandingMember } from '../harness/etcd/demanding-member.ts';
 import { startEtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 
 /** A cluster of three voters and the learner etcd-3. */
-interface World {
+interface ComparedCluster {
   readonly etcd: EtcdCluster;
   endpoint(pod: string): MemberEndpoint;
   /** Returns the endpoint of a member that answers nobody without a login. */
@@ -19,7 +19,7 @@ interface World {
   close(): Promise<unknown>;
 }
 
-async function startReal(): Promise<World> {
+async function startReal(): Promise<ComparedCluster> {
   const cluster = await startEtcdCluster();
   await cluster.addLearner();
   const demanding = await DemandingMember.start();
@@ -38,7 +38,7 @@ async function startReal(): Promise<World> {
   };
 }
 
-async function startFake(): Promise<World> {
+async function startFake(): Promise<ComparedCluster> {
   const etcd = new FakeEtcd(['etcd-0', 'etcd-1', 'etcd-2'], ['etcd-3']);
   return {
     etcd,
@@ -67,36 +67,36 @@ describe.each([
   ['the real client', startReal],
   ['FakeEtcd', startFake],
 ])('%s', (_, start) => {
-  let world: World;
+  let compared: ComparedCluster;
   beforeAll(async () => {
-    world = await start();
+    compared = await start();
   });
-  afterAll(() => world.close());
+  afterAll(() => compared.close());
 
   async function query(endpoint: MemberEndpoint, timeoutMs = PATIENT_MS) {
-    const answers = await world.etcd.ask([endpoint], timeoutMs);
-    const proof = await world.etcd.prove([endpoint], timeoutMs);
+    const answers = await compared.etcd.ask([endpoint], timeoutMs);
+    const proof = await compared.etcd.prove([endpoint], timeoutMs);
     return { answer: answers.get(endpoint.pod), proof: proof.get(endpoint.pod) };
   }
 
   test('returns a status and a proof for a healthy voter', async () => {
-    const identity = { id: world.getId('etcd-1'), leader: expect.any(String) };
-    expect(await query(world.endpoint('etcd-1'))).toMatchObject({
+    const identity = { id: compared.getId('etcd-1'), leader: expect.any(String) };
+    expect(await query(compared.endpoint('etcd-1'))).toMatchObject({
       answer: { kind: 'status', ...identity, memberList: { length: 4 }, corrupt: [], noSpace: [] },
       proof: { served: true, statusAfterRead: identity, cause: null },
     });
   });
 
   test('returns a status but no member list or proof for a learner', async () => {
-    expect(await query(world.endpoint('etcd-3'))).toMatchObject({
+    expect(await query(compared.endpoint('etcd-3'))).toMatchObject({
       answer: { kind: 'status', memberList: null },
       proof: unserved({ kind: 'Other', text: 'rpc not supported for learner' }),
     });
   });
 
   test('fails when a learner is asked to move leadership', async () => {
-    const to = parseMemberId(world.getId('etcd-1'));
-    await expect(world.etcd.moveLeader(world.endpoint('etcd-3'), to, PATIENT_MS)).rejects.toMatchObject({
+    const to = parseMemberId(compared.getId('etcd-1'));
+    await expect(compared.etcd.moveLeader(compared.endpoint('etcd-3'), to, PATIENT_MS)).rejects.toMatchObject({
       code: 'error',
       message: 'MoveLeader at etcd-3: rpc not supported for learner',
     });
@@ -112,33 +112,33 @@ describe.each([
 
   test('reports an error for a member that requires a login', async () => {
     const cause = { kind: 'UserMissing', method: 'Status', user: null };
-    expect(await query(world.demandLogin())).toEqual({
+    expect(await query(compared.demandLogin())).toEqual({
       answer: { kind: 'error', cause },
       proof: { served: true, statusAfterRead: null, cause },
     });
   });
 
   test('reports a member that hangs as silent after the timeout', async () => {
-    world.hang('etcd-1');
-    expect(await query(world.endpoint('etcd-1'), SHORT_MS)).toEqual({
+    compared.hang('etcd-1');
+    expect(await query(compared.endpoint('etcd-1'), SHORT_MS)).toEqual({
       answer: { kind: 'silent', cause: TIMEOUT, timedOut: true },
       proof: unserved(TIMEOUT),
     });
   });
 
   test('reports a stopped member as silent', async () => {
-    await world.stop('etcd-1');
+    await compared.stop('etcd-1');
     const cause = { kind: 'ConnectionRefused' };
-    expect(await query(world.endpoint('etcd-1'))).toEqual({
+    expect(await query(compared.endpoint('etcd-1'))).toEqual({
       answer: { kind: 'silent', cause },
       proof: unserved(cause),
     });
   });
 
   test('returns no leader and no proof for the survivor of a lost quorum', async () => {
-    await world.stop('etcd-2');
+    await compared.stop('etcd-2');
     await expect
-      .poll(() => query(world.endpoint('etcd-0'), SHORT_MS), { timeout: 30_000 })
+      .poll(() => query(compared.endpoint('etcd-0'), SHORT_MS), { timeout: 30_000 })
       .toMatchObject({ answer: { kind: 'status', leader: null, memberList: { length: 4 } }, proof: unserved(TIMEOUT) });
   });
 });

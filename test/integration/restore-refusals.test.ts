@@ -36,7 +36,7 @@ const FAILING_CONTAINER = String.raw`case "$*" in
 esac
 `;
 
-interface World {
+interface RunOptions {
   readonly kubectl?: string;
   readonly metadata?: object;
   readonly env?: Readonly<Record<string, string>>;
@@ -44,8 +44,8 @@ interface World {
   readonly file?: Buffer | string;
 }
 
-async function run([program = '', ...args]: readonly string[], world: World = {}) {
-  const { kubectl = KUBECTL, metadata, env, file = '' } = world;
+async function run([program = '', ...args]: readonly string[], options: RunOptions = {}) {
+  const { kubectl = KUBECTL, metadata, env, file = '' } = options;
   const directory = await createTemporaryDirectory('restore');
   onTestFinished(() => directory.remove());
   const statefulset = JSON.stringify(buildStatefulSet({ replicas: 1 }, metadata));
@@ -111,8 +111,8 @@ test('each call names the context, so that a switch in another terminal changes 
 test.each(['No space left on device', 'Disk quota exceeded', 'Quota exceeded'])(
   'a volume is full if the copy of busybox fails with "%s"',
   async (message) => {
-    const world = { kubectl: FAILING_CONTAINER + KUBECTL, env: { LOG: `cp: write error: ${message}` } };
-    expect(await run(FROM, world)).toEqual(refusal(1, 'the volume of kv-0 is full'));
+    const options = { kubectl: FAILING_CONTAINER + KUBECTL, env: { LOG: `cp: write error: ${message}` } };
+    expect(await run(FROM, options)).toEqual(refusal(1, 'the volume of kv-0 is full'));
   },
 );
 

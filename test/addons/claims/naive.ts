@@ -15,7 +15,7 @@ import {
   listReadings,
   listVoters,
   decideWithoutEtcdOrPhase,
-  type World,
+  type ObservedCluster,
 } from '../../decision/naive.ts';
 
 type ClaimReason = ClaimDecision['reason'];
@@ -102,42 +102,42 @@ function judgeLost(s: ClaimSituation): Core | null {
   return responding.some(([pod]) => s.claim.pods.includes(pod)) ? null : allow('NotRunningHere');
 }
 
-function judge(s: ClaimSituation, w: World): Core {
-  const seesQuorum = w.list !== null && w.leader !== null;
-  const early = seesQuorum || w.leaderless ? null : judgeUnseen(s, w.guard);
-  return early ?? judgeCluster(s, w, seesQuorum);
+function judge(s: ClaimSituation, o: ObservedCluster): Core {
+  const seesQuorum = o.list !== null && o.leader !== null;
+  const early = seesQuorum || o.leaderless ? null : judgeUnseen(s, o.guard);
+  return early ?? judgeCluster(s, o, seesQuorum);
 }
 
-function judgeCluster(s: ClaimSituation, w: World, seesQuorum: boolean): Core {
+function judgeCluster(s: ClaimSituation, o: ObservedCluster, seesQuorum: boolean): Core {
   const users = s.claim.unused ? [] : s.claim.pods;
-  if (w.list !== null && isAheadOfOthers(w, users, s.claim.dataRecord)) return deny('Unverifiable');
-  const isForeign = w.heard.some(({ pod, status }) => users.includes(pod) && status.clusterId !== w.clusterId);
-  if (!w.leaderless && (!seesQuorum || isForeign)) return deny('Unverifiable');
-  if (w.list === null) return deny('QuorumLost');
-  return judgeMembers(s, w, w.list);
+  if (o.list !== null && isAheadOfOthers(o, users, s.claim.dataRecord)) return deny('Unverifiable');
+  const isForeign = o.heard.some(({ pod, status }) => users.includes(pod) && status.clusterId !== o.clusterId);
+  if (!o.leaderless && (!seesQuorum || isForeign)) return deny('Unverifiable');
+  if (o.list === null) return deny('QuorumLost');
+  return judgeMembers(s, o, o.list);
 }
 
-function judgeMembers(s: ClaimSituation, w: World, list: readonly ListedMember[]): Core {
+function judgeMembers(s: ClaimSituation, o: ObservedCluster, list: readonly ListedMember[]): Core {
   const voters = listVoters(list);
-  const ids = new Set(listOwners(s, w));
+  const ids = new Set(listOwners(s, o));
   const own = list.map(({ id }) => id).filter((id) => ids.has(id));
   if (own.length === 0) return allow('NotAMember');
   const losers = own.filter((id) => voters.includes(id));
   if (losers.length === 0) return allow('Learner');
-  if (hasUnnamedAlarm(w)) return deny('Unverifiable');
-  if (w.leaderless) return deny('QuorumLost');
-  return judgeVoters(s, w, {
+  if (hasUnnamedAlarm(o)) return deny('Unverifiable');
+  if (o.leaderless) return deny('QuorumLost');
+  return judgeVoters(s, o, {
     own,
     losers,
-    keepers: voters.filter((id) => isKeepingData(w, id) && !own.includes(id)),
+    keepers: voters.filter((id) => isKeepingData(o, id) && !own.includes(id)),
   });
 }
 
 /** A claim without a pod belongs to its recorded member, unless that member answers from another volume. */
-function listOwners(s: ClaimSituation, w: World): readonly (MemberId | null)[] {
+function listOwners(s: ClaimSituation, o: ObservedCluster): readonly (MemberId | null)[] {
   const { unused, dataRecord, pods } = s.claim;
-  if (!unused) return pods.flatMap((pod) => listReadings({ ...w, s: toPodSituation(s, pod) }));
-  return dataRecord && listPodsAnsweringAs(w, dataRecord.member).length === 0 ? [dataRecord.member] : [];
+  if (!unused) return pods.flatMap((pod) => listReadings({ ...o, s: toPodSituation(s, pod) }));
+  return dataRecord && listPodsAnsweringAs(o, dataRecord.member).length === 0 ? [dataRecord.member] : [];
 }
 
 function isServing(s: ClaimSituation): boolean {
@@ -145,30 +145,30 @@ function isServing(s: ClaimSituation): boolean {
 }
 
 /** True if none of the member's PVCs is being deleted. */
-function isKeepingData(w: World, id: MemberId): boolean {
-  return !w.s.pods.some((pod) => pod.dataAtRisk !== undefined && listClaimedIds(w, pod).includes(id));
+function isKeepingData(o: ObservedCluster, id: MemberId): boolean {
+  return !o.s.pods.some((pod) => pod.dataAtRisk !== undefined && listClaimedIds(o, pod).includes(id));
 }
 
 function judgeVoters(
   s: ClaimSituation,
-  w: World,
+  o: ObservedCluster,
   { own, losers, keepers }: Readonly<Record<'own' | 'losers' | 'keepers', readonly MemberId[]>>,
 ): Core {
-  const quorum = majority(listVoters(w.list ?? []).length);
+  const quorum = majority(listVoters(o.list ?? []).length);
   const after = {
-    members: keepers.filter((id) => findFlaw(w, id) === null),
-    laggards: keepers.filter((id) => findFlaw(w, id) === 'lag'),
+    members: keepers.filter((id) => findFlaw(o, id) === null),
+    laggards: keepers.filter((id) => findFlaw(o, id) === 'lag'),
     quorum,
   };
   const isOpen = s.proof === null && s.obstacle === null;
-  const pods = [...after.members, ...after.laggards].flatMap((id) => listPodsAnsweringAs(w, id));
+  const pods = [...after.members, ...after.laggards].flatMap((id) => listPodsAnsweringAs(o, id));
   if (after.members.length < quorum) {
     const mayDo = isOpen && after.members.length + after.laggards.length >= quorum;
     return mayDo ? { kind: 'prove', pods } : deny('QuorumAtRisk');
   }
-  if (losers.some((id) => isServing(s) || id === w.leader || isSound(w, id))) return deny('DataInUse');
+  if (losers.some((id) => isServing(s) || id === o.leader || isSound(o, id))) return deny('DataInUse');
   if (isOpen) return { kind: 'prove', pods };
-  const stands = s.obstacle === null && own.every((id) => isProofValid(w, id, after));
+  const stands = s.obstacle === null && own.every((id) => isProofValid(o, id, after));
   return stands ? allow('NothingToLose', !s.request.dryRun) : deny('Unverifiable');
 }
 

@@ -3,10 +3,10 @@ import type { SeededRandom } from '../seeded-random.ts';
 import type { Outcome } from './episodes.ts';
 import { filterEvents } from './history.ts';
 import { undoMistakes, waitForProtection } from './undo.ts';
-import { pickRetention, SLIP_NAMES, Mistakes, type Mistake } from './mistakes.ts';
+import { pickRetention, MISTAKE_NAMES, Mistakes, type Mistake } from './mistakes.ts';
 import type { DataChaosCluster } from './data-chaos-cluster.ts';
 
-const SLIPS_PER_EPISODE = 6;
+const MISTAKES_PER_EPISODE = 6;
 /** How long the retries go on after the last slip has begun and the disturbance has ended. */
 const RETRYING_MS = 3_000;
 
@@ -61,8 +61,8 @@ export async function disturbRetries(
 function dealMistakes({ history }: DataChaosCluster, random: SeededRandom): Mistake[] {
   const played = filterEvents(history.events, 'slip').filter(({ outcome }) => outcome !== 'missed');
   const count = (slip: Mistake): number => played.filter(({ name }) => name === slip).length;
-  const rarest = random.shuffle(SLIP_NAMES).toSorted((a, b) => count(a) - count(b));
-  return random.shuffle(rarest.slice(0, SLIPS_PER_EPISODE));
+  const rarest = random.shuffle(MISTAKE_NAMES).toSorted((a, b) => count(a) - count(b));
+  return random.shuffle(rarest.slice(0, MISTAKES_PER_EPISODE));
 }
 
 export const stopGuard: Disturbance = async ({ installation, history }, _dice, durationMs) => {

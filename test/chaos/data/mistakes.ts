@@ -37,7 +37,7 @@ interface Context {
   readonly retry: (...requests: (() => Promise<unknown>)[]) => Promise<MistakeOutcome>;
 }
 
-const SLIPS = {
+const MISTAKES = {
   namespace: ({ admin, retry }) => retry(() => admin.delete(NAMESPACE_PATH)),
   setBackground: (context) => deleteSet(context, 'Background'),
   setForeground: (context) => deleteSet(context, 'Foreground'),
@@ -60,8 +60,8 @@ const SLIPS = {
   operatorObject: deleteOperatorObject,
 } satisfies Record<string, (context: Context) => Promise<MistakeOutcome>>;
 
-export type Mistake = keyof typeof SLIPS;
-export const SLIP_NAMES = Object.keys(SLIPS).filter((name): name is Mistake => name in SLIPS);
+export type Mistake = keyof typeof MISTAKES;
+export const MISTAKE_NAMES = Object.keys(MISTAKES).filter((name): name is Mistake => name in MISTAKES);
 /** The mistakes in which a user or an operator deletes claims. */
 export const CLAIM_DELETIONS: readonly Mistake[] = ['oneClaim', 'allClaims', 'claimCollection', 'operatorObject'];
 
@@ -86,7 +86,7 @@ export class Mistakes {
       const outcomes = await Promise.all(requests.map((request) => this.#retry(name, request)));
       return (['refused', 'accepted'] as const).find((one) => outcomes.includes(one)) ?? 'missed';
     };
-    const playing = SLIPS[name]({ chaosCluster, admin, random: this.#random.fork(), retry });
+    const playing = MISTAKES[name]({ chaosCluster, admin, random: this.#random.fork(), retry });
     this.#running.push(playing.then((outcome) => ({ name, outcome })));
     await sleep(this.#random.pickBetween(200, 1_500));
     if (name === 'label') await isFulfilled(until('the label is back', () => hasLabel(admin), LABEL_WAIT));

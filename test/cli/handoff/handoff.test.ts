@@ -99,29 +99,29 @@ function onNodes(source: GuardSource, cordoned: readonly string[]): GuardSource 
 
 describe('a hand-off', () => {
   test('goes only to a member that serves a read', async () => {
-    const world = setUp();
-    world.etcd.member('etcd-1').reach = 'servesNoRead';
+    const fixture = setUp();
+    fixture.etcd.member('etcd-1').reach = 'servesNoRead';
     // The fake would wait out each time limit.
-    const prove = world.etcd.prove.bind(world.etcd);
-    world.etcd.prove = (endpoints) => prove(endpoints, 0);
-    expect(await world.run({ to: 'etcd-1' })).toMatchObject({
+    const prove = fixture.etcd.prove.bind(fixture.etcd);
+    fixture.etcd.prove = (endpoints) => prove(endpoints, 0);
+    expect(await fixture.run({ to: 'etcd-1' })).toMatchObject({
       code: 1,
       err: expect.stringMatching(/etcd-1 \(serves no reads \(no answer within .* s\)\)/),
     });
-    await world.run();
-    expect(world.etcd.moves).toEqual(['etcd-2']);
+    await fixture.run();
+    expect(fixture.etcd.moves).toEqual(['etcd-2']);
   });
 
   test('moves leadership, prints it, records an Event on the pod and the EtcdGuard, and closes its connections', async () => {
-    const world = setUp();
-    expect(await world.run()).toEqual({
+    const fixture = setUp();
+    expect(await fixture.run()).toEqual({
       code: 0,
       out: 'default/etcd: leadership moved from etcd-0 to etcd-1\n',
       err: '',
     });
-    expect(world.etcd.leader).toBe('etcd-1');
-    expect(world.source.guards.map(({ ledger }) => ledger.size)).toEqual([0]);
-    expect(world.announced).toEqual([
+    expect(fixture.etcd.leader).toBe('etcd-1');
+    expect(fixture.source.guards.map(({ ledger }) => ledger.size)).toEqual([0]);
+    expect(fixture.announced).toEqual([
       {
         involvedObjects: [
           { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: null },
@@ -134,7 +134,7 @@ describe('a hand-off', () => {
           'Leadership of etcd cluster default/etcd was moved from etcd-0 to etcd-1 by hand (etcd-guard handoff).',
       },
     ]);
-    expect(world.closed()).toBe(1);
+    expect(fixture.closed()).toBe(1);
   });
 
   test('moves leadership to the member given by --to', async () => {
@@ -238,14 +238,14 @@ describe('the confirmation prompt', () => {
   });
 
   test('exits with 130 on Ctrl-C', async () => {
-    const world = setUp({
+    const fixture = setUp({
       answer() {
-        world.stop.abort(130);
+        fixture.stop.abort(130);
         return null;
       },
     });
-    expect(await world.run({ yes: false })).toMatchObject({ code: 130 });
-    expect(world.etcd.moves).toEqual([]);
+    expect(await fixture.run({ yes: false })).toMatchObject({ code: 130 });
+    expect(fixture.etcd.moves).toEqual([]);
   });
 });
 

@@ -49,16 +49,16 @@ function buildMoveOptions({ read, plan }: ReturnType<typeof setUp>, more: Partia
 
 describe('planning a hand-off', () => {
   test('chooses the successor that the webhook would choose', async () => {
-    const world = setUp();
-    expect(await world.plan()).toMatchObject({
+    const fixture = setUp();
+    expect(await fixture.plan()).toMatchObject({
       kind: 'move',
       from: { pod: 'etcd-0' },
       to: { pod: 'etcd-1' },
     });
-    const first = world.etcd.members[1];
+    const first = fixture.etcd.members[1];
     if (first !== undefined) first.lagEntries = 5;
-    expect(await world.plan()).toMatchObject({ to: { pod: 'etcd-2' } });
-    expect(await world.plan({ pod: 'etcd-0', to: 'etcd-1' })).toMatchObject({
+    expect(await fixture.plan()).toMatchObject({ to: { pod: 'etcd-2' } });
+    expect(await fixture.plan({ pod: 'etcd-0', to: 'etcd-1' })).toMatchObject({
       to: { pod: 'etcd-1' },
     });
   });
@@ -91,24 +91,24 @@ describe('planning a hand-off', () => {
   });
 
   test('does not choose an unhealthy, reserved or unknown member, or a learner', async () => {
-    const world = setUp(new FakeEtcd(PODS, ['etcd-3']));
-    const silent = world.etcd.members[1];
+    const fixture = setUp(new FakeEtcd(PODS, ['etcd-3']));
+    const silent = fixture.etcd.members[1];
     if (silent !== undefined) silent.reach = 'hangs';
-    const held = world.read('etcd-2');
+    const held = fixture.read('etcd-2');
     await held.reserve({
       reason: 'Spared',
       by: 'alice',
       gracePeriodSeconds: null,
       handOffTo: null,
     });
-    await expect(world.plan()).rejects.toThrow(
+    await expect(fixture.plan()).rejects.toThrow(
       /: no other member can lead: etcd-1 \(.+\), etcd-2 \(its deletion was allowed 0 s ago; .+ in 1\d\d s\), etcd-3 \(a learner\)$/,
     );
-    await expect(world.plan({ pod: null, to: 'etcd-3' })).rejects.toMatchObject({
+    await expect(fixture.plan({ pod: null, to: 'etcd-3' })).rejects.toMatchObject({
       exitCode: 1,
       message: expect.stringContaining(': etcd-3 (a learner)'),
     });
-    await expect(world.plan({ pod: null, to: 'web-0' })).rejects.toMatchObject(
+    await expect(fixture.plan({ pod: null, to: 'web-0' })).rejects.toMatchObject(
       refusal(4, 'default/etcd has no pod web-0'),
     );
   });
@@ -172,46 +172,46 @@ describe('a move', () => {
   const TIMES_OUT = { timeoutMs: 1 };
 
   test('holds a reservation while it runs, and releases it afterwards', async () => {
-    const world = setUp();
+    const fixture = setUp();
     const seen: (readonly Reservation[])[] = [];
-    world.etcd.hold = (call, at) => {
-      if (call === 'moveLeader' && at === 'start') seen.push(world.read().reservations);
+    fixture.etcd.hold = (call, at) => {
+      if (call === 'moveLeader' && at === 'start') seen.push(fixture.read().reservations);
     };
-    expect(await executeMove(buildMoveOptions(world))).toBe('etcd-1');
-    expect(world.etcd.moves).toEqual(['etcd-1']);
-    const handOffTo = world.etcd.members[1]?.id;
+    expect(await executeMove(buildMoveOptions(fixture))).toBe('etcd-1');
+    expect(fixture.etcd.moves).toEqual(['etcd-1']);
+    const handOffTo = fixture.etcd.members[1]?.id;
     // A delete of the pod that comes meanwhile may be allowed by this reason.
     const entry = { pod: 'etcd-0', isForTarget: true, reason: 'Spared', handOffTo };
     expect(seen).toMatchObject([[entry]]);
-    expect(world.ledger.size).toBe(0);
+    expect(fixture.ledger.size).toBe(0);
   });
 
   test('succeeds when its answer is lost', async () => {
-    const world = setUp();
-    world.etcd.whenMoved = 'losesItsAnswer';
-    expect(await executeMove(buildMoveOptions(world, TIMES_OUT))).toBe('etcd-1');
-    expect(world.ledger.size).toBe(0);
+    const fixture = setUp();
+    fixture.etcd.whenMoved = 'losesItsAnswer';
+    expect(await executeMove(buildMoveOptions(fixture, TIMES_OUT))).toBe('etcd-1');
+    expect(fixture.ledger.size).toBe(0);
   });
 
   test.each(['fails', 'hangs', 'ignores'] as const)(
     'throws and leaves no reservation when the fake leader is set to "%s"',
     async (whenMoved) => {
-      const world = setUp();
-      world.etcd.whenMoved = whenMoved;
-      await expect(executeMove(buildMoveOptions(world, TIMES_OUT))).rejects.toThrow(
+      const fixture = setUp();
+      fixture.etcd.whenMoved = whenMoved;
+      await expect(executeMove(buildMoveOptions(fixture, TIMES_OUT))).rejects.toThrow(
         whenMoved === 'ignores' ? CommandError : EtcdRequestError,
       );
-      expect(world.ledger.size).toBe(0);
+      expect(fixture.ledger.size).toBe(0);
     },
   );
 
   test('is planned again when somebody else reserves first', async () => {
-    const world = setUp();
-    const moving = buildMoveOptions(world);
+    const fixture = setUp();
+    const moving = buildMoveOptions(fixture);
     const replan: MoveOptions['replan'] = async () => {
       const planned = await moving.replan();
-      if (world.ledger.size === 0) {
-        const other = world.read('etcd-1');
+      if (fixture.ledger.size === 0) {
+        const other = fixture.read('etcd-1');
         await other.reserve({
           reason: 'Spared',
           by: 'alice',
@@ -225,11 +225,11 @@ describe('a move', () => {
   });
 
   test('does not begin after an interrupt', async () => {
-    const world = setUp();
-    await expect(executeMove(buildMoveOptions(world, { stop: AbortSignal.abort() }))).rejects.toThrow(
+    const fixture = setUp();
+    await expect(executeMove(buildMoveOptions(fixture, { stop: AbortSignal.abort() }))).rejects.toThrow(
       'it was interrupted before the move',
     );
-    expect(world.etcd.moves).toEqual([]);
-    expect(world.ledger.size).toBe(0);
+    expect(fixture.etcd.moves).toEqual([]);
+    expect(fixture.ledger.size).toBe(0);
   });
 });
