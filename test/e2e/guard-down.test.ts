@@ -8,7 +8,8 @@ import { parseObjects, findOnly, render, renderTogether, ROOT } from '../deploy/
 import { PROTECTED } from '../harness/guard/admission-webhook.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { unpackEarlierTree } from '../harness/programs/earlier-program.ts';
-import { RELEASES } from '../harness/programs/releases.ts';
+import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
+import { casesNightly, describeNightly } from '../harness/runner/once.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readOffSwitchArguments } from '../harness/docs/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
@@ -195,6 +196,14 @@ describe('in a namespace with exclusive locks, while etcd-guard is down', () => 
   });
 });
 
+/** Extracts `deploy` of an earlier revision. Returns the directory that contains it. */
+async function unpackDeploy({ path }: TemporaryDirectory, revision: string): Promise<string> {
+  const checkout = join(path, revision);
+  await mkdir(checkout);
+  await unpackEarlierTree(revision, 'deploy', checkout);
+  return checkout;
+}
+
 describe('the off switch, while etcd-guard is down', () => {
   const KINDS = ['Validating', 'Mutating'].map((kind) => `${kind}WebhookConfiguration`);
   const leader = { ...MEMBER, labels: { 'etcd-guard.io/role': 'leader' } };
@@ -202,7 +211,6 @@ describe('the off switch, while etcd-guard is down', () => {
 
   beforeAll(async () => {
     directory = await createTemporaryDirectory('off-switch');
-    await unpackEarlierTree(RELEASES['0.1.0+3'], 'deploy', directory.path);
   });
 
   afterAll(async () => {
@@ -213,14 +221,15 @@ describe('the off switch, while etcd-guard is down', () => {
   });
 
   test.each([
-    ['this version', () => ROOT],
-    ['the last release', () => directory.path],
-  ])('lets pods be created and deleted again with all components of %s', async (_name, root) => {
+    ['this version', null],
+    ['the latest release', LATEST_RELEASE],
+    ...casesNightly([['0.1.0+3', RELEASES['0.1.0+3']] as const]),
+  ] as const)('lets pods be created and deleted again with all components of %s', async (_name, revision) => {
     const pod = await create(leader);
     const parts = ['exclusiveLocks', 'injection', ...(hasEtcdFilter ? ['roleFloor', 'autoProtect'] : [])];
     const { stdout } = await execa(await findHelmBinary(), [
       'template',
-      join(root(), CHART),
+      join(revision === null ? ROOT : await unpackDeploy(directory, revision), CHART),
       `--kube-version=${hasEtcdFilter ? '1.34.3' : '1.20.2'}`,
       ...parts.map((part) => `--set=${part}.enabled=true`),
     ]);
@@ -252,17 +261,13 @@ async function readStatus(): Promise<string> {
   return (await execa(process.execPath, args, { reject: false, all: true })).all;
 }
 
-describe('an upgrade keeps protecting a selected pod that does not look like etcd', () => {
+describeNightly('an upgrade keeps protecting a selected pod that does not look like etcd', () => {
   const dryRun = { dryRun: ['All'] };
   let directory: TemporaryDirectory;
   let hidden: string;
 
   beforeAll(async () => {
     directory = await createTemporaryDirectory('upgrade');
-    for (const revision of [RELEASES['0.1.0+1'], RELEASES['0.1.0+2']]) {
-      await mkdir(join(directory.path, revision));
-      await unpackEarlierTree(revision, 'deploy', join(directory.path, revision));
-    }
     hidden = await create({ labels: { app: 'kv' }, containers: [{ name: 'kv', image: 'kv' }] });
   });
 
@@ -290,7 +295,8 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
   }
 
   test('with the chart, which narrows the webhook only once the pod is labelled', async () => {
-    await helm('install', 'etcd-guard', join(directory.path, RELEASES['0.1.0+2'], CHART), '--create-namespace');
+    const earlier = await unpackDeploy(directory, RELEASES['0.1.0+2']);
+    await helm('install', 'etcd-guard', join(earlier, CHART), '--create-namespace');
     await until('the guard is taken', () => createGuard().then(() => true));
     await until('it is protected', async () => !(await canGo(hidden, dryRun)));
 
@@ -316,7 +322,7 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
   test('with the folder webhook, with or without the component match-conditions', async () => {
     const kubectl = await findCurrentKubectl();
     const ways = [
-      await render(kubectl, join(directory.path, RELEASES['0.1.0+1'], 'deploy/webhook')),
+      await render(kubectl, join(await unpackDeploy(directory, RELEASES['0.1.0+1']), 'deploy/webhook')),
       await renderTogether(kubectl, ['webhook'], []),
       await renderTogether(kubectl, ['webhook'], ['webhook/components/match-conditions']),
     ];

@@ -23,6 +23,7 @@ import { findFreePort } from '../harness/network/loopback.ts';
 import { findNewerEtcd } from '../harness/programs/newer-etcd.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
+import { casesNightly } from '../harness/runner/once.ts';
 import { until } from '../harness/processes/until.ts';
 import { buildMember, SETTINGS } from '../restore/objects.ts';
 
@@ -93,8 +94,8 @@ async function hashDirectory(path: string): Promise<string> {
 const findInstalled = () => Promise.resolve(dirname(requireBinary('etcd')));
 
 describe.each([
-  ['the installed etcd', findInstalled],
-  ['the next version', findNewerEtcd],
+  ['the next version', findNewerEtcd] as const,
+  ...casesNightly([['the installed etcd', findInstalled] as const]),
 ])('with %s', (_, findBinaries) => {
   test('a killed member gives all acknowledged writes, and its copy does not meet the others', async () => {
     const binaries = await findBinaries();

@@ -3,6 +3,7 @@ import { parse } from 'yaml';
 import { listCrdFields, readManifest } from '../harness/guard/crd-fields.ts';
 import { readEarlierFile } from '../harness/programs/earlier-program.ts';
 import { RELEASES } from '../harness/programs/releases.ts';
+import { casesNightly } from '../harness/runner/once.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
 const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
@@ -42,14 +43,16 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 
 test.each([
   [RELEASES['0.6.0'], null],
-  [RELEASES['0.5.0'], RELEASES['0.6.0']],
-  [RELEASES['0.4.1'], RELEASES['0.5.0']],
-  [RELEASES['0.4.0'], RELEASES['0.4.1']],
-  [RELEASES['0.3.1'], RELEASES['0.4.0']],
-  [RELEASES['0.3.0'], RELEASES['0.3.1']],
-  [RELEASES['0.2.0'], RELEASES['0.3.0']],
-  [RELEASES['0.1.0+3'], RELEASES['0.2.0']],
-  [RELEASES['0.1.0+2'], RELEASES['0.1.0+3']],
+  ...casesNightly([
+    [RELEASES['0.5.0'], RELEASES['0.6.0']],
+    [RELEASES['0.4.1'], RELEASES['0.5.0']],
+    [RELEASES['0.4.0'], RELEASES['0.4.1']],
+    [RELEASES['0.3.1'], RELEASES['0.4.0']],
+    [RELEASES['0.3.0'], RELEASES['0.3.1']],
+    [RELEASES['0.2.0'], RELEASES['0.3.0']],
+    [RELEASES['0.1.0+3'], RELEASES['0.2.0']],
+    [RELEASES['0.1.0+2'], RELEASES['0.1.0+3']],
+  ] as const),
 ] as const)('the docs name each field that a rollback to %s removes', async (older, newer) => {
   const lists = await Promise.all(
     CRDS.map(async (file) => listAddedFields(await readCrd(file, newer), await readCrd(file, older))),

@@ -1,15 +1,13 @@
 import * as fc from 'fast-check';
-import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { trialSchema, TrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
 import { listOperations } from '../../src/status/trial/operations.ts';
 import { addEntry, type TrialEntry } from '../../src/status/trial/tally.ts';
-import { ROOT } from '../deploy/manifests.ts';
 import { SEED } from '../fakes/seed.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
-import { unpackEarlierTree } from '../harness/programs/earlier-program.ts';
+import { installEarlierCheckout } from '../harness/programs/earlier-program.ts';
 import { RELEASES } from '../harness/programs/releases.ts';
 import { countCases } from '../fuzz/random.ts';
 
@@ -21,9 +19,7 @@ let addAsOldVersion: typeof addEntry;
 beforeAll(async () => {
   directory = await createTemporaryDirectory('trial-versions');
   const checkout = join(directory.path, 'checkout');
-  await mkdir(checkout);
-  await unpackEarlierTree(RELEASES['0.6.0'], 'src', checkout);
-  await symlink(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
+  await installEarlierCheckout(RELEASES['0.6.0'], checkout, ['--omit=dev']);
   const tally: { addEntry: typeof addEntry } = await import(join(checkout, 'src/status/trial/tally.ts'));
   const record: { trialSchema: typeof trialSchema } = await import(
     join(checkout, 'src/kubernetes/guards/trial-record.ts')

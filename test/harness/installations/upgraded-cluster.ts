@@ -12,11 +12,12 @@ import { readUpgradeBlocks } from '../docs/installation-pages.ts';
 import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import { findFreePort } from '../network/loopback.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
+import { includesTier } from '../runner/tier.ts';
 import { statefulSet } from '../workloads/stateful-etcd.ts';
 
 const historySchema = z.array(z.object({ revision: z.number(), app_version: z.string() }));
 
-/** A cluster whose chart was upgraded from an earlier revision to today's, and a real etcd that etcd-0 leads. */
+/** A cluster whose chart can be upgraded and rolled back, and a real etcd that etcd-0 leads. */
 export class UpgradedCluster {
   readonly cluster: AutoProtected;
   readonly etcd: EtcdCluster;
@@ -30,6 +31,7 @@ export class UpgradedCluster {
 
   static async start(options: {
     readonly program: string;
+    /** The release to start from. Lower tiers than nightly don't roll back to it, and start with today's chart. */
     readonly revision: string;
     /** Helm's flags for the earlier chart. */
     readonly flags?: string;
@@ -43,9 +45,11 @@ export class UpgradedCluster {
   }): Promise<UpgradedCluster> {
     const { program, revision, flags = '', values = [], firstHost, controllers = [], apiArgs = [] } = options;
     const directory = await createTemporaryDirectory('upgraded');
-    const chart = await unpackChart(directory, revision);
-    const install = `helm install etcd-guard ${chart} -n etcd-guard --create-namespace ${flags}`;
-    const prepare = (api: KubeApiserver) => pasteHelm(api, directory, install);
+    const prepare = async (api: KubeApiserver) => {
+      if (!includesTier('nightly')) return;
+      const chart = await unpackChart(directory, revision);
+      await pasteHelm(api, directory, `helm install etcd-guard ${chart} -n etcd-guard --create-namespace ${flags}`);
+    };
     const hosts = [0, 1, 2].map((ordinal) => `127.0.0.${firstHost + ordinal}`);
     const clientPort = await findFreePort(hosts[0]);
     const [cluster, etcd] = await Promise.all([

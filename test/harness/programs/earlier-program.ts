@@ -5,9 +5,11 @@ import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createTemporaryDirectory } from '../processes/reaper.ts';
-import { RELEASES } from './releases.ts';
+import { includesTier } from '../runner/tier.ts';
+import { LATEST_RELEASE, RELEASES } from './releases.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const WITH_CURRENT_NODE = { PATH: dirname(process.execPath) + delimiter + process.env['PATH'] };
 
 /** Returns the path of an earlier revision's main.js, which is built once and then kept in the cache. */
 export async function buildEarlierProgram(revision: string): Promise<string> {
@@ -19,11 +21,20 @@ export async function buildEarlierProgram(revision: string): Promise<string> {
 
 /** Creates the directory with an earlier revision, and builds it with the packages of its own lock file and today's Node. */
 export async function buildEarlierCheckout(revision: string, directory: string): Promise<void> {
+  await installEarlierCheckout(revision, directory);
+  await execa(process.execPath, ['--run', 'build'], { cwd: directory, env: WITH_CURRENT_NODE });
+}
+
+/** Creates the directory with an earlier revision and the packages of its own lock file. */
+export async function installEarlierCheckout(
+  revision: string,
+  directory: string,
+  npmFlags: readonly string[] = [],
+): Promise<void> {
   await mkdir(directory);
   await unpackEarlierTree(revision, '.', directory);
-  const options = { cwd: directory, env: { PATH: dirname(process.execPath) + delimiter + process.env['PATH'] } };
-  await execa('npm', ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'], options);
-  await execa(process.execPath, ['--run', 'build'], options);
+  const args = ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', ...npmFlags];
+  await execa('npm', args, { cwd: directory, env: WITH_CURRENT_NODE });
 }
 
 /** A file of an earlier revision. */
@@ -41,9 +52,9 @@ export async function unpackEarlierTree(revision: string, path: string, into: st
   await execa('tar', ['-xf', archive, '-C', into]);
 }
 
-/** Throws if the first release is missing, as in a shallow clone. */
+/** Throws if the oldest release that the tier uses is missing, as in a shallow clone. */
 export async function requireHistory(): Promise<void> {
-  await resolveCommit(RELEASES['0.1.0+1']);
+  await resolveCommit(includesTier('nightly') ? RELEASES['0.1.0+1'] : LATEST_RELEASE);
 }
 
 function getCache(): string {
@@ -51,6 +62,9 @@ function getCache(): string {
 }
 
 async function resolveCommit(revision: string): Promise<string> {
+  if (revision !== LATEST_RELEASE && !includesTier('nightly')) {
+    throw new Error(`${revision} is not the latest release, so only the nightly tier may use it: see testNightly`);
+  }
   const { exitCode, stdout, stderr } = await execa(
     'git',
     ['rev-parse', '--verify', '--quiet', '--end-of-options', `${revision}^{commit}`],

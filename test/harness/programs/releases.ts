@@ -23,5 +23,5 @@ export const RELEASES = {
   '0.6.0': '23becc195e51d16bc75a925b4957b9fd71b834fd',
 } as const;
 
-/** Each change is tested against this release. Older releases are built only at night. */
+/** Each change is tested against this release. Only the nightly tier may use older releases. */
 export const LATEST_RELEASE = RELEASES['0.6.0'];
