@@ -26,7 +26,7 @@ export type Core =
 /** A member that the target may be, or null for none. */
 type Reading = MemberId | null;
 
-export interface ObservedCluster {
+export interface ObservedSituation {
   readonly s: Situation;
   readonly guard: Guard;
   readonly heard: readonly { readonly pod: string; readonly status: StatusAnswer }[];
@@ -136,7 +136,7 @@ function isToCome(text: string, nowMs: number): boolean {
 
 // ---- what the answers say ----
 
-export function observe(s: Situation, guard: Guard, answers: ReadonlyMap<string, Answer>): ObservedCluster {
+export function observe(s: Situation, guard: Guard, answers: ReadonlyMap<string, Answer>): ObservedSituation {
   const heard = s.pods.flatMap(({ name }) => {
     const answer = answers.get(name);
     return answer?.kind === 'status' ? [{ pod: name, status: answer }] : [];
@@ -159,7 +159,7 @@ export function observe(s: Situation, guard: Guard, answers: ReadonlyMap<string,
   return { s, guard, heard, clusterId, list, leader: leader ?? null, leaderless };
 }
 
-function isLeaderless(voters: ObservedCluster['heard']): boolean {
+function isLeaderless(voters: ObservedSituation['heard']): boolean {
   return voters.length > 0 && voters.every(({ status }) => status.leader === null);
 }
 
@@ -169,7 +169,7 @@ function isLearnerIn(list: readonly ListedMember[], id: MemberId): boolean {
 
 /** Every list, with its cluster id, that a quorum of its own voters gives: tried one by one. */
 function listAgreedLists(
-  heard: ObservedCluster['heard'],
+  heard: ObservedSituation['heard'],
 ): readonly { readonly clusterId: string; readonly list: readonly ListedMember[] }[] {
   const found = new Map<string, { clusterId: string; list: readonly ListedMember[] }>();
   for (const {
@@ -189,7 +189,7 @@ function listAgreedLists(
   return [...found.values()];
 }
 
-function nameGivenBy(heard: ObservedCluster['heard'], clusterId: string, id: MemberId): MemberId | null | 'silent' {
+function nameGivenBy(heard: ObservedSituation['heard'], clusterId: string, id: MemberId): MemberId | null | 'silent' {
   const names = heard
     .filter(({ status }) => status.id === id && status.clusterId === clusterId)
     .map(({ status }) => status.leader);
@@ -224,12 +224,12 @@ function getTargetPod(s: Situation): PodFacts {
   );
 }
 
-function getStatus(o: ObservedCluster, pod: string): StatusAnswer | null {
+function getStatus(o: ObservedSituation, pod: string): StatusAnswer | null {
   return o.heard.find((one) => one.pod === pod)?.status ?? null;
 }
 
 /** The members that a pod which gives no Status matches: by URL or host, and by name. */
-function listMatchingIds(o: ObservedCluster, pod: PodFacts): MemberId[] {
+function listMatchingIds(o: ObservedSituation, pod: PodFacts): MemberId[] {
   const list = o.list ?? [];
   const byAddress = list.filter(({ clientAddresses }) => pod.address !== null && clientAddresses.includes(pod.address));
   const byHost = list.filter((member) => isHostOf(pod, member));
@@ -252,14 +252,14 @@ function isHostOf(pod: PodFacts, member: ListedMember): boolean {
 }
 
 /** Returns the members that a pod claims to be. */
-export function listClaimedIds(o: ObservedCluster, pod: PodFacts): MemberId[] {
+export function listClaimedIds(o: ObservedSituation, pod: PodFacts): MemberId[] {
   const status = getStatus(o, pod.name);
   if (status === null) return listMatchingIds(o, pod);
   const listed = (o.list ?? []).some(({ id }) => id === status.id);
   return listed && status.clusterId === o.clusterId ? [status.id] : [];
 }
 
-export function listReadings(o: ObservedCluster): Reading[] {
+export function listReadings(o: ObservedSituation): Reading[] {
   if (o.list === null) return [null];
   const others = o.s.pods.filter(({ name }) => name !== o.s.target.name);
   const claimed = new Set(others.flatMap((pod) => listClaimedIds(o, pod)));
@@ -284,7 +284,7 @@ function deduplicate(all: readonly Reading[]): Reading[] {
 
 type Flaw = 'lag' | 'other';
 
-export function findFlaw(o: ObservedCluster, id: MemberId): Flaw | null {
+export function findFlaw(o: ObservedSituation, id: MemberId): Flaw | null {
   const answers = o.heard.filter(({ status }) => status.id === id && status.clusterId === o.clusterId);
   if (answers.length === 0 || !isSound(o, id)) return 'other';
   const going = o.s.pods.some(
@@ -299,7 +299,7 @@ export function findFlaw(o: ObservedCluster, id: MemberId): Flaw | null {
 }
 
 /** It answers, follows the leader, and has a list and data like the others'. */
-export function isSound(o: ObservedCluster, id: MemberId): boolean {
+export function isSound(o: ObservedSituation, id: MemberId): boolean {
   const answers = o.heard.filter(({ status }) => status.id === id && status.clusterId === o.clusterId);
   const print = o.list === null ? '' : fingerprint(o.clusterId ?? '', o.list);
   const sound = answers.every(
@@ -312,7 +312,7 @@ export function isSound(o: ObservedCluster, id: MemberId): boolean {
   return answers.length > 0 && sound && !corrupt;
 }
 
-function getLag(o: ObservedCluster, status: StatusAnswer): bigint {
+function getLag(o: ObservedSituation, status: StatusAnswer): bigint {
   const voters = listVoters(o.list ?? []);
   let highest = 0n;
   for (const one of o.heard) {
@@ -333,7 +333,7 @@ interface After {
 }
 
 /** Clause "A lost node": the member is unreachable there, and its data follows the pod. */
-function leavesNodeWithData(o: ObservedCluster): boolean {
+function leavesNodeWithData(o: ObservedSituation): boolean {
   const { onLostNode, data, writesOnlyToClaims } = o.s.target;
   const follows = {
     retained: !('onHostPath' in data),
@@ -343,13 +343,13 @@ function leavesNodeWithData(o: ObservedCluster): boolean {
   return onLostNode === true && isTargetSilent(o) && follows[data.kind];
 }
 
-function listPodsThatMayForget(o: ObservedCluster): readonly PodFacts[] {
+function listPodsThatMayForget(o: ObservedSituation): readonly PodFacts[] {
   const atRisk = o.s.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined);
   if (!leavesNodeWithData(o)) return atRisk;
   return atRisk.filter((pod) => !pod.isKeptFromCollector);
 }
 
-function computeAfter(o: ObservedCluster, id: Reading): After {
+function computeAfter(o: ObservedSituation, id: Reading): After {
   const voters = listVoters(o.list ?? []);
   const mayForget = listPodsThatMayForget(o);
   const others = voters.filter(
@@ -367,7 +367,7 @@ function computeAfter(o: ObservedCluster, id: Reading): After {
 // ---- the proof ----
 
 /** Everybody that may count is asked at once; those that lag are among them. */
-function askForProof(o: ObservedCluster, after: After): Core | null {
+function askForProof(o: ObservedSituation, after: After): Core | null {
   if (o.s.proof !== null || o.s.obstacle !== null) return null;
   const members = [...after.members, ...after.laggards];
   if (members.length === 0) return null;
@@ -375,11 +375,11 @@ function askForProof(o: ObservedCluster, after: After): Core | null {
   return { kind: 'prove', pods };
 }
 
-export function listPodsAnsweringAs(o: ObservedCluster, id: MemberId): string[] {
+export function listPodsAnsweringAs(o: ObservedSituation, id: MemberId): string[] {
   return o.heard.filter(({ status }) => status.id === id && status.clusterId === o.clusterId).map(({ pod }) => pod);
 }
 
-function listProven(o: ObservedCluster, after: After): readonly MemberId[] {
+function listProven(o: ObservedSituation, after: After): readonly MemberId[] {
   return after.members.filter((id) =>
     listPodsAnsweringAs(o, id).every((pod) => {
       const given = o.s.proof?.get(pod);
@@ -393,7 +393,7 @@ function listProven(o: ObservedCluster, after: After): readonly MemberId[] {
   );
 }
 
-export function isProofValid(o: ObservedCluster, target: MemberId, after: After): boolean {
+export function isProofValid(o: ObservedSituation, target: MemberId, after: After): boolean {
   const going = o.s.pods.some(
     (pod) =>
       o.leader !== null && listClaimedIds(o, pod).includes(o.leader) && (pod.terminating || isReserved(o.s, pod.name)),
@@ -408,7 +408,7 @@ export function isProofValid(o: ObservedCluster, target: MemberId, after: After)
 
 // ---- the rows, for one reading ----
 
-function judge(o: ObservedCluster, id: Reading, alone: boolean): Core {
+function judge(o: ObservedSituation, id: Reading, alone: boolean): Core {
   return (
     judgeFinished(o, id) ??
     decideWithoutEtcdOrPhase(o.s, id) ??
@@ -421,22 +421,22 @@ function judge(o: ObservedCluster, id: Reading, alone: boolean): Core {
   );
 }
 
-function judgeByAnswers(o: ObservedCluster, id: Reading, alone: boolean): Core {
+function judgeByAnswers(o: ObservedSituation, id: Reading, alone: boolean): Core {
   return judgeFounder(o) ?? judgeUnclear(o, id) ?? decideAsMember(o, id, alone);
 }
 
-function isTargetSilent({ s }: ObservedCluster): boolean {
+function isTargetSilent({ s }: ObservedSituation): boolean {
   return (s.answers?.get(s.target.name)?.kind ?? 'silent') === 'silent';
 }
 
-function judgeFinished(o: ObservedCluster, id: Reading): Core | null {
+function judgeFinished(o: ObservedSituation, id: Reading): Core | null {
   // What stands for a member can't tell of its end.
   if (o.guard.membersRunOnNodes) return null;
   const applies = o.s.target.finished && !isVolumeLost(o.s) && isTargetSilent(o) && !isNamedLeader(o);
   return applies ? allow(o.s, 'NotRunningHere', id, 'ifPossible') : null;
 }
 
-function judgeKnownDown(o: ObservedCluster, id: Reading): Core | null {
+function judgeKnownDown(o: ObservedSituation, id: Reading): Core | null {
   const { downCause, data } = o.s.target;
   const { members, quorum } = computeAfter(o, id);
   const lasting = o.s.target.keepsMounts ? ['retained', 'unknown'] : ['retained'];
@@ -447,7 +447,7 @@ function judgeKnownDown(o: ObservedCluster, id: Reading): Core | null {
 }
 
 /** Clause "A lost node". */
-function judgeLostNode(o: ObservedCluster, id: Reading): Core | null {
+function judgeLostNode(o: ObservedSituation, id: Reading): Core | null {
   const { proof, obstacle } = o.s;
   const naming = o.heard.filter(({ status }) => status.leader !== null).map(({ pod }) => pod);
   const conditions = [leavesNodeWithData(o), !o.guard.membersRunOnNodes, o.leader === null];
@@ -458,7 +458,7 @@ function judgeLostNode(o: ObservedCluster, id: Reading): Core | null {
 }
 
 /** Clause "etcd's own operator": what the garbage collector finds when etcd has stopped. */
-function isLeftByPause({ s, guard }: ObservedCluster): boolean {
+function isLeftByPause({ s, guard }: ObservedSituation): boolean {
   if (s.request.user.name !== 'system:serviceaccount:kube-system:generic-garbage-collector') return false;
   if (!s.target.customOwner || guard.policy.shutdown !== 'Allow') return false;
   const answering = [...(s.answers ?? [])].filter(([, { kind }]) => kind !== 'silent');
@@ -466,23 +466,23 @@ function isLeftByPause({ s, guard }: ObservedCluster): boolean {
 }
 
 /** The last good copy: data that would be lost with the pod, and that the others can't be shown to have. */
-function isLastCopy(o: ObservedCluster, id: Reading): boolean {
+function isLastCopy(o: ObservedSituation, id: Reading): boolean {
   if (o.s.target.data.kind === 'retained' || leavesNodeWithData(o) || o.list === null) return false;
   if (id !== null && listVoters(o.list ?? []).includes(id) && hasUnnamedAlarm(o)) return true;
   return isAheadOfOthers(o, [o.s.target.name], getTargetPod(o.s).dataRecord);
 }
 
-export function hasUnnamedAlarm(o: ObservedCluster): boolean {
+export function hasUnnamedAlarm(o: ObservedSituation): boolean {
   return o.heard.some(({ status }) => status.clusterId === o.clusterId && status.hasCorruptAlarmWithoutMember);
 }
 
 /** True unless some other voter has got as far as the volume of these pods, by their answer or else by its record. */
-export function isAheadOfOthers(o: ObservedCluster, pods: readonly string[], recorded?: DataRecord): boolean {
+export function isAheadOfOthers(o: ObservedSituation, pods: readonly string[], recorded?: DataRecord): boolean {
   const answers = pods.flatMap((pod) => getStatus(o, pod) ?? []);
   return answers.length === 0 ? isAhead(o, pods, undefined, recorded) : answers.some((live) => isAhead(o, pods, live));
 }
 
-function isAhead(o: ObservedCluster, pods: readonly string[], live?: StatusAnswer, recorded?: DataRecord): boolean {
+function isAhead(o: ObservedSituation, pods: readonly string[], live?: StatusAnswer, recorded?: DataRecord): boolean {
   const isFollowing = (status: StatusAnswer): boolean => o.leader === null || status.leader === o.leader;
   if (live?.clusterId === o.clusterId && isFollowing(live)) {
     const leaders = [...(o.s.proof?.values() ?? [])]
@@ -504,21 +504,21 @@ function isAhead(o: ObservedCluster, pods: readonly string[], live?: StatusAnswe
 }
 
 /** True if no quorum was ever seen and none is seen now. A transient failure is no reason to rely on that. */
-function wasNeverSeen(s: Situation, guard: Guard, o: ObservedCluster | null): boolean {
+function wasNeverSeen(s: Situation, guard: Guard, o: ObservedSituation | null): boolean {
   const isSeenNow = o !== null && o.list !== null && o.leader !== null;
   const passes = ['OutOfTime', 'LedgerUnavailable', 'ReadFailed'].includes(s.obstacle?.kind ?? '');
   return guard.neverSawQuorum === true && !isSeenNow && !passes;
 }
 
 /** Row `no-sign-of-etcd`: no sign of etcd in the pod, nor from any other. */
-function judgeNonMember(s: Situation, guard: Guard, o: ObservedCluster | null): Core | null {
+function judgeNonMember(s: Situation, guard: Guard, o: ObservedSituation | null): Core | null {
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
   const applies = s.target.noSignOfEtcd && !guard.membersRunOnNodes && !isHeard && wasNeverSeen(s, guard, o);
   return applies ? allowWithNewEntry(s, 'NotAMember') : null;
 }
 
 /** Row `unverifiable`: an only voter that hangs. */
-function judgeHungMember(o: ObservedCluster, id: Reading): Core | null {
+function judgeHungMember(o: ObservedSituation, id: Reading): Core | null {
   const { s, guard } = o;
   if (o.leader !== null || guard.policy.quorum !== 'Warn' || s.target.data.kind !== 'retained') return null;
   const hasCompany = s.pods.length > 1 || o.heard.some(({ status }) => (status.memberList ?? []).length > 1);
@@ -528,7 +528,7 @@ function judgeHungMember(o: ObservedCluster, id: Reading): Core | null {
 }
 
 /** Clause "A cluster of its own". */
-function judgeFounder(o: ObservedCluster): Core | null {
+function judgeFounder(o: ObservedSituation): Core | null {
   const { s, guard } = o;
   const own = getStatus(o, s.target.name);
   const conditions = [
@@ -541,7 +541,7 @@ function judgeFounder(o: ObservedCluster): Core | null {
 }
 
 /** Row `unverifiable`, and row `quorum-lost` where it stands for it. */
-function judgeUnclear(o: ObservedCluster, id: Reading): Core | null {
+function judgeUnclear(o: ObservedSituation, id: Reading): Core | null {
   const lost = o.leader === null && o.leaderless;
   if (o.list === null)
     return lost ? { kind: 'deny', reason: 'QuorumLost', member: null } : judgeUnverifiable(o.s, o.guard, null, o);
@@ -550,7 +550,7 @@ function judgeUnclear(o: ObservedCluster, id: Reading): Core | null {
   return foreign || (o.leader === null && !lost) ? judgeUnverifiable(o.s, o.guard, id, o) : null;
 }
 
-function decideAsMember(o: ObservedCluster, id: Reading, alone: boolean): Core {
+function decideAsMember(o: ObservedSituation, id: Reading, alone: boolean): Core {
   if (id === null) return allow(o.s, 'NotAMember', null, 'no');
   if (!listVoters(o.list ?? []).includes(id)) return allow(o.s, 'Learner', id, 'ifPossible');
   const after = computeAfter(o, id);
@@ -560,13 +560,13 @@ function decideAsMember(o: ObservedCluster, id: Reading, alone: boolean): Core {
   return judgeSelfNamed(o, id, after) ?? decideAsFollower(o, id, after);
 }
 
-function isAloneAndWarned(o: ObservedCluster, id: MemberId): boolean {
+function isAloneAndWarned(o: ObservedSituation, id: MemberId): boolean {
   const isAlone = o.leader === id && listVoters(o.list ?? []).length === 1;
   return isAlone && o.guard.policy.quorum === 'Warn' && !isVolumeLost(o.s);
 }
 
 /** A member that names itself leader, refuted only by a full quorum's proof for another. */
-function judgeSelfNamed(o: ObservedCluster, id: MemberId, after: After): Core | null {
+function judgeSelfNamed(o: ObservedSituation, id: MemberId, after: After): Core | null {
   const names = o.heard.some(
     ({ status }) => status.clusterId === o.clusterId && status.id === id && status.leader === status.id,
   );
@@ -579,16 +579,16 @@ function judgeSelfNamed(o: ObservedCluster, id: MemberId, after: After): Core | 
 }
 
 /** Any member's answer counts here: an ended pod that is still named as leader is checked more closely. */
-function isNamedLeader(o: ObservedCluster): boolean {
+function isNamedLeader(o: ObservedSituation): boolean {
   const named = o.heard.flatMap(({ status }) => (status.leader === null ? [] : [status.leader]));
   return o.list === null ? named.length > 0 : listReadings(o).some((id) => id !== null && named.includes(id));
 }
 
-function isCandidate(o: ObservedCluster, id: MemberId): boolean {
+function isCandidate(o: ObservedSituation, id: MemberId): boolean {
   return o.s.reservations.some(({ handOffTo }) => handOffTo === id);
 }
 
-function judgeLeader(o: ObservedCluster, id: MemberId, after: After, alone: boolean): Core {
+function judgeLeader(o: ObservedSituation, id: MemberId, after: After, alone: boolean): Core {
   const refusal: Core = { kind: 'deny', reason: 'LeaderProtected', member: id };
   if (!canHandOff(o, id, alone)) return askDoubtful(o, after) ?? refusal;
   const step = askLaggards(o, after);
@@ -597,7 +597,7 @@ function judgeLeader(o: ObservedCluster, id: MemberId, after: After, alone: bool
   return askForProof(o, after) ?? handOverIfProven(o, id, after) ?? refusal;
 }
 
-function handOverIfProven(o: ObservedCluster, id: MemberId, after: After): Core | null {
+function handOverIfProven(o: ObservedSituation, id: MemberId, after: After): Core | null {
   const to = findCandidate(o, after);
   if (to === null || !isProofValid(o, id, after)) return null;
   if (o.s.request.dryRun) return decideAsFollower(o, id, after);
@@ -605,7 +605,7 @@ function handOverIfProven(o: ObservedCluster, id: MemberId, after: After): Core 
 }
 
 /** Clause "Members in doubt": before the leader is refused. */
-function askDoubtful(o: ObservedCluster, after: After): Core | null {
+function askDoubtful(o: ObservedSituation, after: After): Core | null {
   const isInDoubt = (id: MemberId): boolean =>
     o.s.pods.some((pod) => pod.unready === true && listClaimedIds(o, pod).includes(id)) ||
     o.heard.some(({ status }) => status.id === id && status.clusterId === o.clusterId && getLag(o, status) > 0n);
@@ -613,7 +613,7 @@ function askDoubtful(o: ObservedCluster, after: After): Core | null {
   return mayBeEnough && after.members.some(isInDoubt) ? askForProof(o, after) : null;
 }
 
-function canHandOff(o: ObservedCluster, id: MemberId, alone: boolean): boolean {
+function canHandOff(o: ObservedSituation, id: MemberId, alone: boolean): boolean {
   const { s } = o;
   return (
     alone &&
@@ -628,7 +628,7 @@ function canHandOff(o: ObservedCluster, id: MemberId, alone: boolean): boolean {
 }
 
 /** Clause "The successor": each criterion keeps the best of those that are left. */
-function findCandidate(o: ObservedCluster, after: After): MemberId | null {
+function findCandidate(o: ObservedSituation, after: After): MemberId | null {
   const all = listProven(o, after).map((id) => {
     const [name = ''] = listPodsAnsweringAs(o, id);
     const answers = o.heard.filter(({ status }) => status.id === id && status.clusterId === o.clusterId);
@@ -676,12 +676,12 @@ function isController(user: string): boolean {
   ].includes(account);
 }
 
-function getFollowerReason(o: ObservedCluster, id: MemberId, after: After): Reason {
+function getFollowerReason(o: ObservedSituation, id: MemberId, after: After): Reason {
   if (after.members.length < after.quorum) return 'QuorumAtRisk';
   return findFlaw(o, id) === null ? 'Spared' : 'NothingToLose';
 }
 
-function decideAsFollower(o: ObservedCluster, id: MemberId, after: After): Core {
+function decideAsFollower(o: ObservedSituation, id: MemberId, after: After): Core {
   const { s, guard } = o;
   if (o.leaderless) return { kind: 'deny', reason: 'QuorumLost', member: id };
   const step = askLaggards(o, after);
@@ -695,14 +695,14 @@ function decideAsFollower(o: ObservedCluster, id: MemberId, after: After): Core 
 }
 
 /** Lag alone never leads to a refusal without asking the member. */
-function askLaggards(o: ObservedCluster, after: After): Core | null {
+function askLaggards(o: ObservedSituation, after: After): Core | null {
   const short = after.members.length < after.quorum;
   const lagAlone = short && after.members.length + after.laggards.length >= after.quorum;
   return lagAlone ? askForProof(o, after) : null;
 }
 
 /** The refusals of row `quorum-at-risk`. */
-function mustRefuse(o: ObservedCluster, after: After): boolean {
+function mustRefuse(o: ObservedSituation, after: After): boolean {
   const short = after.members.length < after.quorum;
   const refuses = o.guard.policy.quorum === 'Enforce' || isVolumeLost(o.s);
   return (short && refuses) || isOwnEntryUnused(o.s);
@@ -741,7 +741,7 @@ function allowWithNewEntry(s: Situation, reason: Reason, member: MemberId | null
   return { kind: 'allow', reason, member, reserve: s.request.dryRun ? 'no' : 'required' };
 }
 
-function judgeUnverifiable(s: Situation, guard: Guard, member: MemberId | null, o: ObservedCluster | null): Core {
+function judgeUnverifiable(s: Situation, guard: Guard, member: MemberId | null, o: ObservedSituation | null): Core {
   const refused: Core = { kind: 'deny', reason: 'Unverifiable', member };
   // "If the move fails or is not confirmed in time, the request is refused", whatever the policy.
   if (s.handOff.kind !== 'not-attempted' || guard.policy.unknown === 'Deny') return refused;

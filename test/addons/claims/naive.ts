@@ -15,7 +15,7 @@ import {
   listReadings,
   listVoters,
   decideWithoutEtcdOrPhase,
-  type ObservedCluster,
+  type ObservedSituation,
 } from '../../decision/naive.ts';
 
 type ClaimReason = ClaimDecision['reason'];
@@ -102,13 +102,13 @@ function judgeLost(s: ClaimSituation): Core | null {
   return responding.some(([pod]) => s.claim.pods.includes(pod)) ? null : allow('NotRunningHere');
 }
 
-function judge(s: ClaimSituation, o: ObservedCluster): Core {
+function judge(s: ClaimSituation, o: ObservedSituation): Core {
   const seesQuorum = o.list !== null && o.leader !== null;
   const early = seesQuorum || o.leaderless ? null : judgeUnseen(s, o.guard);
   return early ?? judgeCluster(s, o, seesQuorum);
 }
 
-function judgeCluster(s: ClaimSituation, o: ObservedCluster, seesQuorum: boolean): Core {
+function judgeCluster(s: ClaimSituation, o: ObservedSituation, seesQuorum: boolean): Core {
   const users = s.claim.unused ? [] : s.claim.pods;
   if (o.list !== null && isAheadOfOthers(o, users, s.claim.dataRecord)) return deny('Unverifiable');
   const isForeign = o.heard.some(({ pod, status }) => users.includes(pod) && status.clusterId !== o.clusterId);
@@ -117,7 +117,7 @@ function judgeCluster(s: ClaimSituation, o: ObservedCluster, seesQuorum: boolean
   return judgeMembers(s, o, o.list);
 }
 
-function judgeMembers(s: ClaimSituation, o: ObservedCluster, list: readonly ListedMember[]): Core {
+function judgeMembers(s: ClaimSituation, o: ObservedSituation, list: readonly ListedMember[]): Core {
   const voters = listVoters(list);
   const ids = new Set(listOwners(s, o));
   const own = list.map(({ id }) => id).filter((id) => ids.has(id));
@@ -134,7 +134,7 @@ function judgeMembers(s: ClaimSituation, o: ObservedCluster, list: readonly List
 }
 
 /** A claim without a pod belongs to its recorded member, unless that member answers from another volume. */
-function listOwners(s: ClaimSituation, o: ObservedCluster): readonly (MemberId | null)[] {
+function listOwners(s: ClaimSituation, o: ObservedSituation): readonly (MemberId | null)[] {
   const { unused, dataRecord, pods } = s.claim;
   if (!unused) return pods.flatMap((pod) => listReadings({ ...o, s: toPodSituation(s, pod) }));
   return dataRecord && listPodsAnsweringAs(o, dataRecord.member).length === 0 ? [dataRecord.member] : [];
@@ -145,13 +145,13 @@ function isServing(s: ClaimSituation): boolean {
 }
 
 /** True if none of the member's PVCs is being deleted. */
-function isKeepingData(o: ObservedCluster, id: MemberId): boolean {
+function isKeepingData(o: ObservedSituation, id: MemberId): boolean {
   return !o.s.pods.some((pod) => pod.dataAtRisk !== undefined && listClaimedIds(o, pod).includes(id));
 }
 
 function judgeVoters(
   s: ClaimSituation,
-  o: ObservedCluster,
+  o: ObservedSituation,
   { own, losers, keepers }: Readonly<Record<'own' | 'losers' | 'keepers', readonly MemberId[]>>,
 ): Core {
   const quorum = majority(listVoters(o.list ?? []).length);
