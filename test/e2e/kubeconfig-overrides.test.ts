@@ -9,6 +9,8 @@ import { findFreePort } from '../harness/network/loopback.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 
+const { NODE_COMPILE_CACHE } = process.env;
+
 // No user here may read pods, so the API server's refusal tells who has asked.
 describe('options that override the kubeconfig, beside kubectl', () => {
   let api: KubeApiserver;
@@ -70,7 +72,12 @@ describe('options that override the kubeconfig, beside kubectl', () => {
     ],
   ])("KUBECONFIG='%s' %s", async (KUBECONFIG, line, expected) => {
     const flags = line.replace('SERVER', api.server).replace('TOKEN', token).split(' ');
-    const run = execa({ cwd: home.path, env: { HOME: home.path, KUBECONFIG }, extendEnv: false, reject: false });
+    const run = execa({
+      cwd: home.path,
+      env: { HOME: home.path, KUBECONFIG, NODE_COMPILE_CACHE },
+      extendEnv: false,
+      reject: false,
+    });
     const kubectl = await run(requireBinary('kubectl', api.binaries), ['get', 'pod', 'etcd-0', ...flags]);
     expect(kubectl.stderr).toMatch(expected);
     const ours = await run(process.execPath, [inject('program'), 'check', 'etcd-0', ...flags]);
@@ -97,7 +104,7 @@ describe('options that override the kubeconfig, beside kubectl', () => {
       'current-context': 'main',
     };
     await writeFile(KUBECONFIG, JSON.stringify(config));
-    const run = execa({ env: { HOME: home.path, KUBECONFIG }, extendEnv: false, reject: false });
+    const run = execa({ env: { HOME: home.path, KUBECONFIG, NODE_COMPILE_CACHE }, extendEnv: false, reject: false });
     const readErrors = async (...flags: readonly string[]) => [
       (await run(kubectl, ['get', 'pod', 'etcd-0', ...flags])).stderr,
       (await run(process.execPath, [inject('program'), 'check', 'etcd-0', ...flags])).stderr,
