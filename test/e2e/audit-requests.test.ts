@@ -234,15 +234,15 @@ function kubectl(namespace: string, command: string, ...flags: readonly string[]
 }
 
 /** Creates a namespace with a protected etcd. */
-async function createNamespace(namespace: string, { kind }: Partial<Row> = {}): Promise<void> {
-  await upgraded.runEtcd(namespace, kind === 'ExclusiveLock' ? { 'etcd-guard.io/lock': 'enabled' } : {});
+async function createNamespace(namespace: string): Promise<void> {
+  await upgraded.runEtcd(namespace);
   await api.admin.create(`/api/v1/namespaces/${namespace}/serviceaccounts`, { metadata: { name: 'default' } });
   await until('etcd is protected', () => isProtected(namespace), { intervalMs: 1_000, timeoutMs: 180_000 });
 }
 
 /** Creates the namespace `PREFIX-INDEX` for each row. Auto-protect takes seconds, so they all wait together. */
 async function createNamespaces(prefix: string, rows: readonly Row[]): Promise<void> {
-  await Promise.all(rows.map((row, index) => createNamespace(`${prefix}-${index}`, row)));
+  await Promise.all(rows.map((_, index) => createNamespace(`${prefix}-${index}`)));
 }
 
 /** Brings the namespace into the row's starting state. */
@@ -311,7 +311,11 @@ async function lock(namespace: string): Promise<void> {
     metadata: { name: 'red', namespace },
     spec: { operations: ['UPDATE'], selector: { matchLabels: { aura: 'red' } }, exclusive: [] },
   });
-  await expect.poll(() => tryDryRun(namespace, 'annotate pod etcd-1 note=tried'), POLL).toContain('ExclusiveLock');
+  // The label comes last: the webhook for locks denies writes while `createNamespaces` slows the API server down.
+  await api.admin.patch(`/api/v1/namespaces/${namespace}`, {
+    metadata: { labels: { 'etcd-guard.io/lock': 'enabled' } },
+  });
+  await expect.poll(() => tryDryRun(namespace, 'annotate pod etcd-1 note=tried'), POLL).toContain('Locked');
 }
 
 /** Sends the row's request. Returns kubectl's result, and the annotations in the audit log without the webhooks' names. */
