@@ -1,33 +1,27 @@
 import * as fc from 'fast-check';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import type { trialSchema, TrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
 import { listOperations } from '../../src/status/trial/operations.ts';
 import { addEntry, type TrialEntry } from '../../src/status/trial/tally.ts';
 import { SEED } from '../fakes/seed.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
-import { installEarlierCheckout } from '../harness/programs/earlier-program.ts';
+import { buildEarlierCheckout } from '../harness/programs/earlier-program.ts';
 import { RELEASES } from '../harness/programs/releases.ts';
 import { countCases } from '../fuzz/random.ts';
 
 // The code of 0.6.0 and today's code add to one record, as they do during an upgrade and after a rollback.
 
-let directory: TemporaryDirectory;
 let addAsOldVersion: typeof addEntry;
 
 beforeAll(async () => {
-  directory = await createTemporaryDirectory('trial-versions');
-  const checkout = join(directory.path, 'checkout');
-  await installEarlierCheckout(RELEASES['0.6.0'], checkout, ['--omit=dev']);
+  const checkout = await buildEarlierCheckout(RELEASES['0.6.0']);
   const tally: { addEntry: typeof addEntry } = await import(join(checkout, 'src/status/trial/tally.ts'));
   const record: { trialSchema: typeof trialSchema } = await import(
     join(checkout, 'src/kubernetes/guards/trial-record.ts')
   );
   addAsOldVersion = (stored, entry) => tally.addEntry(record.trialSchema.parse(stored), entry);
 });
-
-afterAll(() => directory?.remove());
 
 const START = '2027-01-04T09:00:00.000Z';
 const EMPTY: TrialRecord = { startTime: START, renewTime: START };

@@ -75,8 +75,8 @@ export interface TemporaryDirectory {
 }
 
 /** A fresh directory that is removed by `remove`, or when this process ends. */
-export async function createTemporaryDirectory(prefix: string): Promise<TemporaryDirectory> {
-  const path = await mkdtemp(join(tmpdir(), `${prefix}-`));
+export async function createTemporaryDirectory(prefix: string, parent = tmpdir()): Promise<TemporaryDirectory> {
+  const path = await mkdtemp(join(parent, `${prefix}-`));
   sendToReaper(`made ${path}`);
   // A process that was just killed may still write its last file: hence the retries.
   return {

@@ -1,5 +1,5 @@
 import { execa } from 'execa';
-import { cp, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { mkdir, rename } from 'node:fs/promises';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
@@ -11,30 +11,20 @@ import { LATEST_RELEASE, RELEASES } from './releases.ts';
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const WITH_CURRENT_NODE = { PATH: dirname(process.execPath) + delimiter + process.env['PATH'] };
 
-/** Returns the path of an earlier revision's main.js, which is built once and then kept in the cache. */
+/** Returns the path of an earlier revision's main.js. */
 export async function buildEarlierProgram(revision: string): Promise<string> {
+  return join(await buildEarlierCheckout(revision), 'dist/main.js');
+}
+
+/**
+ * Returns a directory with an earlier revision, built with the packages of its own lock file and today's Node. It is
+ * cached and shared, so don't write to it. It keeps all packages, because a release's scripts would install them again.
+ */
+export async function buildEarlierCheckout(revision: string): Promise<string> {
   const commit = await resolveCommit(revision);
-  const kept = join(getCache(), `program-${commit}`);
-  if (!existsSync(join(kept, 'main.js'))) await build(commit, kept);
-  return join(kept, 'main.js');
-}
-
-/** Creates the directory with an earlier revision, and builds it with the packages of its own lock file and today's Node. */
-export async function buildEarlierCheckout(revision: string, directory: string): Promise<void> {
-  await installEarlierCheckout(revision, directory);
-  await execa(process.execPath, ['--run', 'build'], { cwd: directory, env: WITH_CURRENT_NODE });
-}
-
-/** Creates the directory with an earlier revision and the packages of its own lock file. */
-export async function installEarlierCheckout(
-  revision: string,
-  directory: string,
-  npmFlags: readonly string[] = [],
-): Promise<void> {
-  await mkdir(directory);
-  await unpackEarlierTree(revision, '.', directory);
-  const args = ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', ...npmFlags];
-  await execa('npm', args, { cwd: directory, env: WITH_CURRENT_NODE });
+  const cached = join(getCache(), `release-${commit}`);
+  if (!existsSync(cached)) await build(commit, cached);
+  return cached;
 }
 
 /** A file of an earlier revision. */
@@ -77,28 +67,21 @@ async function resolveCommit(revision: string): Promise<string> {
   );
 }
 
-async function build(commit: string, kept: string): Promise<void> {
-  const work = await createTemporaryDirectory('earlier-program');
+/** The directory appears atomically, so an interrupted or concurrent build does no harm. */
+async function build(commit: string, cached: string): Promise<void> {
+  await mkdir(getCache(), { recursive: true });
+  const work = await createTemporaryDirectory('building', getCache());
+  const checkout = join(work.path, 'checkout');
+  const options = { cwd: checkout, env: WITH_CURRENT_NODE };
   try {
-    const source = join(work.path, 'source');
-    await buildEarlierCheckout(commit, source);
-    await keep(join(source, 'dist'), kept);
+    await mkdir(checkout);
+    await unpackEarlierTree(commit, '.', checkout);
+    await execa('npm', ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'], options);
+    await execa(process.execPath, ['--run', 'build'], options);
+    await rename(checkout, cached);
+  } catch (error) {
+    if (!existsSync(cached)) throw error;
   } finally {
     await work.remove();
-  }
-}
-
-/** The folder appears atomically, so concurrent builds of the same revision don't disturb each other. */
-async function keep(built: string, kept: string): Promise<void> {
-  await mkdir(dirname(kept), { recursive: true });
-  const part = await mkdtemp(`${kept}.part-`);
-  try {
-    const whole = join(part, 'dist');
-    await cp(built, whole, { recursive: true });
-    await rename(whole, kept);
-  } catch (error) {
-    if (!existsSync(join(kept, 'main.js'))) throw error;
-  } finally {
-    await rm(part, { recursive: true, force: true });
   }
 }

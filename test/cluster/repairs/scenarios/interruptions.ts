@@ -1,7 +1,5 @@
 // A restore is interrupted, and then finished or undone, also by a later release.
-import { join } from 'node:path';
 import { isTerminating } from '../../driver/pods.ts';
-import { getScope } from '../../driver/scope.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { buildEarlierCheckout } from '../../../harness/programs/earlier-program.ts';
 import { RELEASES } from '../../../harness/programs/releases.ts';
@@ -50,19 +48,12 @@ export const interrupted: Scenario = {
   },
 };
 
-/** Returns a directory in which this release is built. */
-async function checkOut(version: keyof typeof RELEASES): Promise<string> {
-  const directory = join(getScope().directory, version);
-  await buildEarlierCheckout(RELEASES[version], directory);
-  return directory;
-}
-
 export const earlier: Scenario = {
   name: 'earlier',
   summary: 'restores by the script of an earlier release are undone and finished',
   keeps: ['first'],
   async run({ etcd, terminal, restore }) {
-    const release = new Restore(etcd, terminal, await checkOut('0.3.1'));
+    const release = new Restore(etcd, terminal, await buildEarlierCheckout(RELEASES['0.3.1']));
     await install(etcd);
     const before = await describeObjects(etcd);
 
@@ -87,7 +78,7 @@ export const previous: Scenario = {
   summary: 'restores by an earlier release in TypeScript are finished and undone',
   keeps: ['first'],
   async run({ etcd, terminal, restore }) {
-    const release = new Restore(etcd, terminal, await checkOut('0.4.0'));
+    const release = new Restore(etcd, terminal, await buildEarlierCheckout(RELEASES['0.4.0']));
     await install(etcd);
     const before = await describeObjects(etcd);
 
@@ -106,7 +97,7 @@ export const latest: Scenario = {
   summary: 'restores by 0.5.0 are finished and undone, also in a wrong directory',
   keeps: ['first', 'later'],
   async run({ etcd, terminal, restore }) {
-    const release = new Restore(etcd, terminal, await checkOut('0.5.0'));
+    const release = new Restore(etcd, terminal, await buildEarlierCheckout(RELEASES['0.5.0']));
     // With two candidates, only the markers show which directory a restore has used.
     const script = 'if [ -d /var/lib/etcd/old ]; then export ETCD_DATA_DIR=/var/lib/etcd/old; fi; exec etcd';
     const fault = FAIL_LAST_SWAP;
