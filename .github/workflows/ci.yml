@@ -56,11 +56,11 @@ jobs:
         with:
           node-version: 24.24.0
           cache: npm
-      - name: Keep etcd, Kubernetes and other Nodes between runs
+      - name: Keep etcd, Kubernetes, other Nodes and earlier releases between runs
         uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/etcd-guard
-          key: programs-${{ runner.os }}-${{ runner.arch }}-${{ matrix.tier }}-${{ strategy.job-index }}-${{ hashFiles('scripts/*.sh', 'scripts/lib/*.sh', 'test/harness/programs/releases.ts') }}
+          key: programs-${{ runner.os }}-${{ runner.arch }}-${{ matrix.tier }}-${{ strategy.job-index }}-${{ hashFiles('scripts/*.sh', 'scripts/lib/*.sh', 'test/harness/programs/*.ts') }}
       # promtool comes with prometheus, whose service would only take a port.
       - name: Install what scripts/test.sh may not install without root
         run: |
