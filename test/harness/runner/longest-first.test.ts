@@ -14,10 +14,10 @@ test('starts with the longest files, and groups the others by project', () => {
 
 test('runs the projects without processes first, one after the other', () => {
   const sorted = [
-    { project: 'model', seconds: 90 },
-    { project: 'model', seconds: 2 },
     { project: 'unit', seconds: 40 },
     { project: 'unit', seconds: 1 },
+    { project: 'model', seconds: 90 },
+    { project: 'model', seconds: 2 },
     { project: 'e2e', seconds: 300 },
   ];
   expect(sortLongestFirst(sorted.toReversed())).toStrictEqual(sorted);

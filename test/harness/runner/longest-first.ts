@@ -2,8 +2,11 @@ import { relative } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { findMeasurement, readMeasurements, RECORDED_FILE } from './measurements.ts';
 
-/** The projects whose files mostly wait for real processes, and share their workers. */
-const WAITING_PROJECTS = new Set(['integration', 'e2e', 'oldest']);
+/**
+ * The projects without processes, in their order. Unit tests often wait for timers, so they run while scripts/test.sh
+ * still has other parts in the background. The other projects mostly wait for real processes, and share their workers.
+ */
+const FIRST_PROJECTS = ['unit', 'model'];
 
 /** A file that was never measured may be slow, so it starts early. */
 const UNMEASURED_SECONDS = 60;
@@ -21,11 +24,15 @@ export interface Timed {
  * project. So the projects run one after the other, except that the long files of all waiting projects start early.
  */
 export function sortLongestFirst<T extends Timed>(files: readonly T[]): T[] {
-  const rank = ({ project, seconds }: Timed): number =>
-    WAITING_PROJECTS.has(project) ? Number(seconds >= LONG_SECONDS) : Number.MAX_SAFE_INTEGER;
   return files.toSorted(
-    (one, other) => rank(other) - rank(one) || one.project.localeCompare(other.project) || other.seconds - one.seconds,
+    (one, other) =>
+      getStage(one) - getStage(other) || one.project.localeCompare(other.project) || other.seconds - one.seconds,
   );
+}
+
+function getStage({ project, seconds }: Timed): number {
+  if (FIRST_PROJECTS.includes(project)) return FIRST_PROJECTS.indexOf(project);
+  return FIRST_PROJECTS.length + (seconds >= LONG_SECONDS ? 0 : 1);
 }
 
 /** Orders the files by their recorded durations. By default, vitest goes by their size in a fresh clone. */
