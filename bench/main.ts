@@ -40,7 +40,7 @@ async function measurePart(bench: Bench, name: PartName): Promise<PartResult> {
 
 async function measure(bench: Bench): Promise<Measured> {
   const { options } = bench;
-  const { limits } = await readImageLimits();
+  const { limits } = readImageLimits();
   const results = new Map<PartName, PartResult>();
   const machine = {
     cpus: cpus().length,

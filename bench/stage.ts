@@ -1,8 +1,6 @@
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { z } from 'zod';
 import { CertificateAuthority } from '../test/harness/network/certificates.ts';
-import { readContainerEnvironment } from '../test/harness/processes/container-environment.ts';
+import { readContainerEnvironment, readContainerNodeFlags } from '../test/harness/processes/container-environment.ts';
 import { startEtcdCluster, type EtcdCluster } from '../test/harness/etcd/etcd-cluster.ts';
 import { createTemporaryDirectory } from '../test/harness/processes/reaper.ts';
 import { Child, type ChildOptions } from './child.ts';
@@ -14,7 +12,6 @@ import type { Processors } from './placement.ts';
 import { deletionReview } from './reviews.ts';
 
 const HOST = '127.0.0.1';
-const DOCKERFILE = join(import.meta.dirname, '../Dockerfile');
 
 /** What the load generator can send to every stage. */
 export const SHOTS = ['bare', 'bare with a round', 'unguarded', 'refused', 'spared'] as const;
@@ -143,7 +140,7 @@ async function startParts(
   // An election would be measured as a slow review; a busy machine must not cause one.
   const etcd = await startEtcdCluster({ members, electionTimeoutMs: 5_000, heartbeatMs: 500 });
   started.push(etcd);
-  const { env, execArgv } = await readImageLimits();
+  const { env, execArgv } = readImageLimits();
   const { ca, ...tls } = await issueServingCertificate(directory);
   const source = ['--guards', await writeGuards(directory, etcd)];
   const guardOptions = { main, source, env, execArgv, ...tls };
@@ -172,12 +169,10 @@ async function startParts(
 }
 
 /** The memory limits that the image sets, for the guard and for all that it is compared with. */
-export async function readImageLimits(): Promise<ChildOptions & { readonly limits: string }> {
+export function readImageLimits(): ChildOptions & { readonly limits: string } {
   const variables = readContainerEnvironment();
   const words = Object.entries(variables).map(([name, value]) => `${name}="${value}"`);
-  const entrypoint = /^ENTRYPOINT (\[.*\])$/m.exec(await readFile(DOCKERFILE, 'utf8'))?.[1] ?? '[]';
-  const [, ...rest] = z.array(z.string()).min(2).parse(JSON.parse(entrypoint));
-  const execArgv = rest.filter((word) => word.startsWith('--'));
+  const execArgv = readContainerNodeFlags();
   return {
     limits: [...words, ...execArgv].join(' '),
     env: { ...process.env, ...variables },

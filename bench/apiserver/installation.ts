@@ -11,7 +11,6 @@ import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kuber
 import { findFreePort } from '../../test/harness/network/loopback.ts';
 import { startServiceNetwork, type ServiceNetwork } from '../../test/harness/network/service-network.ts';
 import { until } from '../../test/harness/processes/until.ts';
-import { readImageLimits } from '../stage.ts';
 import { createEtcd } from '../tenants.ts';
 
 /** The namespace whose etcd auto-protect finds. */
@@ -86,12 +85,10 @@ export class Installation {
     const { program, api, network } = this.#parts;
     await this.#stopReplica();
     const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
-    const { execArgv } = await readImageLimits();
     this.#replica = await startChartReplica({
       api,
       program,
       kubeconfig,
-      execArgv,
       logLevel: 'info',
     });
     network.endpoints.add(this.#replica.reviews);

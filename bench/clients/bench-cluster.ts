@@ -22,7 +22,6 @@ import { requirePlatform } from '../../test/harness/programs/platform.ts';
 import { createTemporaryDirectory } from '../../test/harness/processes/reaper.ts';
 import { startServiceNetwork } from '../../test/harness/network/service-network.ts';
 import { starveProcess } from '../../test/harness/processes/starved-process.ts';
-import { readImageLimits } from '../stage.ts';
 import { Control } from './control.ts';
 import { buildManifests, OPT_OUT, PODS, type Setting } from './manifests.ts';
 import { Members } from './members.ts';
@@ -109,14 +108,12 @@ export class BenchCluster {
         api.startControllerManager(CONTROLLERS, CONTROLLER_ARGS),
       ]);
       const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
-      const { execArgv } = await readImageLimits();
       const replicaPids: number[] = [];
       while (network.endpoints.size < REPLICAS) {
         const replica = await startChartReplica({
           api,
           program,
           kubeconfig,
-          execArgv,
           logLevel: 'info',
         });
         stops.push(() => replica.process.kill());

@@ -10,7 +10,6 @@ import type { Bench } from '../bench.ts';
 import { countCalls, stopBackgroundWork, sumMetric } from '../counters.ts';
 import { readPeakResidentMiB } from '../process-figures.ts';
 import { atMost, formatMiB, formatMs, noTarget, type PartResult } from '../result.ts';
-import { readImageLimits } from '../stage.ts';
 import { createEtcd, createOtherPod, forEachNumber, startTenantEtcd } from '../tenants.ts';
 
 const SIZES = {
@@ -51,7 +50,6 @@ export async function measureAutoProtect(bench: Bench): Promise<PartResult> {
 /** Starts all but the guard. Adds to `stops` what has to be called afterwards, even if it rejects. */
 async function setUp(bench: Bench, stops: (() => Promise<unknown>)[]): Promise<Setup> {
   const program = await bench.getProgram();
-  const { execArgv } = await readImageLimits();
   const network = await startServiceNetwork();
   stops.push(() => network.close());
   const api = await startKubeApiserver({ args: network.args });
@@ -68,7 +66,7 @@ async function setUp(bench: Bench, stops: (() => Promise<unknown>)[]): Promise<S
   stops.push(stopReplica);
   const restartReplica = async (): Promise<Replica> => {
     await stopReplica();
-    replica = await startChartReplica({ api, program, kubeconfig, execArgv, logLevel: 'info' });
+    replica = await startChartReplica({ api, program, kubeconfig, logLevel: 'info' });
     network.endpoints.add(replica.reviews);
     return replica;
   };

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { CHART } from '../../../scripts/chart/files.ts';
 import { ROOT } from '../../deploy/manifests.ts';
 import { CLAIM_PROTECTION } from '../kubernetes/claims.ts';
-import { readContainerEnvironment } from '../processes/container-environment.ts';
+import { readContainerEnvironment, readContainerNodeFlags } from '../processes/container-environment.ts';
 import type { EtcdCluster } from '../etcd/etcd-cluster.ts';
 import { GUARD_USER } from './guarded-cluster.ts';
 import { findHelmBinary } from '../programs/helm.ts';
@@ -52,8 +52,6 @@ export async function startChartReplica(options: {
   readonly program: string;
   readonly kubeconfig: string;
   readonly logLevel: 'debug' | 'info';
-  /** Arguments for Node itself. */
-  readonly execArgv?: readonly string[];
 }): Promise<{ process: ManagedProcess; reviews: string; metrics: string }> {
   const { template } = workloadSchema.parse((await options.api.admin.get(DEPLOYMENT)).spec);
   const chartArgs = template.spec.containers.flatMap(({ args }) => args);
@@ -66,7 +64,7 @@ export async function startChartReplica(options: {
     '--shutdown-delay=0s',
     `--log-level=${options.logLevel}`,
   ];
-  const command = [...(options.execArgv ?? []), options.program, ...args];
+  const command = [...readContainerNodeFlags(), options.program, ...args];
   const replica = await ManagedProcess.start(process.execPath, command, {
     env: { ...process.env, ...readContainerEnvironment(), POD_NAMESPACE: 'etcd-guard' },
     ready: async () => (await fetch(`http://${metrics}/readyz`)).ok,

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
+import { z } from 'zod';
 import { readKustomization, findOnly, readOwnObjects, ROOT } from '../../deploy/manifests.ts';
 import { parseBytes, workload } from '../../deploy/pods.ts';
 
@@ -20,6 +21,13 @@ export function readContainerEnvironment(): Readonly<Record<string, string>> {
     ...variables,
     NODE_OPTIONS: options.replace(PERCENTAGE, `--max-old-space-size=${heapMiB}`),
   };
+}
+
+/** Returns the flags for Node in the image's entrypoint. */
+export function readContainerNodeFlags(): string[] {
+  const entrypoint = /^ENTRYPOINT (\[.*\])$/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8'))?.[1] ?? '[]';
+  const words = z.array(z.string()).min(2).parse(JSON.parse(entrypoint));
+  return words.filter((word) => word.startsWith('--'));
 }
 
 /** Returns the memory limit of the shipped Deployment. */
