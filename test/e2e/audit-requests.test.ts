@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { getField, toRecord } from '../../src/text/json.ts';
 import { DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
@@ -258,17 +258,8 @@ async function createAndPrepare(prefix: string, rows: readonly Row[]): Promise<v
   for (const [index, row] of rows.entries()) await prepare(`${prefix}-${index}`, row);
 }
 
-/** Deletes the EtcdGuards of `createNamespaces`. Otherwise etcd-guard would reconcile them during all later tests. */
-async function deleteGuards(prefix: string): Promise<void> {
-  const guards = await api.admin.list('/apis/etcd-guard.io/v1alpha1/etcdguards');
-  const namespaces = guards.map(({ metadata }) => metadata.namespace ?? '');
-  for (const namespace of namespaces.filter((name) => new RegExp(`^${prefix}-\\d+$`).test(name))) {
-    await api.admin.patch(`/api/v1/namespaces/${namespace}`, {
-      metadata: { labels: { 'etcd-guard.io/protect': 'disabled' } },
-    });
-    // The admission policy sees the label with a delay.
-    await until('the EtcdGuard is deleted', () => api.admin.delete(dirname(getGuardPath(namespace))).then(() => true));
-  }
+async function removeGuards(prefix: string, rows: readonly Row[]): Promise<void> {
+  for (const index of rows.keys()) await upgraded.cluster.removeGuards(`${prefix}-${index}`);
 }
 
 const getGuardPath = (namespace: string) => `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`;
@@ -425,7 +416,6 @@ const NUMBERED = ROWS.map((row, index) => [row.title, index, row] as const);
 
 describe('enforcing', () => {
   beforeAll(() => createNamespaces('enforce', ROWS));
-  afterAll(() => deleteGuards('enforce'));
 
   test('check and wait deny the leader and allow a follower', async () => {
     await createNamespace('enforce-check');
@@ -434,6 +424,7 @@ describe('enforcing', () => {
 
   test.each(NUMBERED)('%s', async (_title, index, row) => {
     const namespace = `enforce-${index}`;
+    onTestFinished(() => upgraded.cluster.removeGuards(namespace));
     await prepare(namespace, row);
     const dryRun = await tryDryRun(namespace, row.request);
     const { exitCode, stderr, annotations } = await send(namespace, row);
@@ -457,7 +448,8 @@ describe('in audit mode', () => {
     );
     await createNamespaces('audit', ROWS);
   });
-  afterAll(() => deleteGuards('audit'));
+  // The last test reads the metrics of all rows.
+  afterAll(() => removeGuards('audit', ROWS));
 
   test('check and wait keep their exit codes, and check names the mode', async () => {
     await createNamespace('audit-check');
@@ -558,6 +550,7 @@ describe('in audit mode, every request is allowed', () => {
 
   test('while etcd-guard hangs', async () => {
     await createAndPrepare('hanging', samples);
+    onTestFinished(() => removeGuards('hanging', samples));
     await upgraded.cluster.withReplicaPaused(async () => {
       expect(await listDenials('hanging', samples)).toStrictEqual([]);
     });
@@ -565,6 +558,7 @@ describe('in audit mode, every request is allowed', () => {
 
   test('while etcd-guard may read nothing, and the errors that enforcing would deny are counted', async () => {
     await createAndPrepare('failing', samples);
+    onTestFinished(() => removeGuards('failing', samples));
     await api.kubectl('delete', 'clusterrolebindings', '-l', 'helm.sh/chart');
     await expect.poll(() => tryDryRun('failing-0', deletePod('etcd-0')), POLL).toContain('(InternalError)');
     expect(await listDenials('failing', samples)).toStrictEqual([]);

@@ -1,5 +1,5 @@
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { AutoProtected, DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
 import {
@@ -30,6 +30,8 @@ let cluster: AutoProtected;
 let admin: KubeClient;
 /** For the tests that leave their etcd as it is. */
 let sharedEtcd: EtcdCluster;
+/** The namespaces that were created since the last `removeGuards`. */
+const namespaces: string[] = [];
 
 async function startEtcd(options: EtcdClusterOptions = {}): Promise<EtcdCluster> {
   const hosts = ['127.0.0.231', '127.0.0.232', '127.0.0.233'];
@@ -54,6 +56,10 @@ afterAll(async () => {
   await cluster?.stop();
   await sharedEtcd?.stop();
 });
+
+async function removeGuards(): Promise<void> {
+  for (const namespace of namespaces.splice(0)) await cluster.removeGuards(namespace);
+}
 
 const getPort = (etcd: EtcdCluster) => etcd.member('etcd-0').port;
 
@@ -142,6 +148,7 @@ class Installation {
   static async prepare(namespace: string, etcd: EtcdCluster): Promise<Installation> {
     const installation = new Installation(namespace);
     await admin.create('/api/v1/namespaces', { metadata: { name: namespace } });
+    namespaces.push(namespace);
     await installation.createClaims(etcd);
     return installation;
   }
@@ -299,6 +306,8 @@ class Installation {
 const ENFORCE = { spec: { policy: { quorum: 'Enforce' } } };
 
 describe('the quorum policy of an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
+  afterEach(removeGuards);
+
   test('is Enforce after a scale-down without member remove, and Warn after an orderly shrink', async () => {
     const etcd = await startOwnEtcd();
     const site = await Installation.create('shrinking', etcd);
@@ -336,6 +345,8 @@ describe('the quorum policy of an EtcdGuard made by auto-protect', { timeout: 18
 });
 
 describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
+  afterEach(removeGuards);
+
   test("protects pods, PVCs and the StatefulSet until the wrong port in a user's EtcdGuard is fixed", async () => {
     const site = await Installation.create('wrong-port', sharedEtcd);
     const members = { port: await findFreePort('127.0.0.231') };
@@ -527,6 +538,8 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
 });
 
 describe("an operator's bare pods", { timeout: 180_000 }, () => {
+  afterEach(removeGuards);
+
   test('are protected through their Service, with their unlabelled PVCs, until the Service opts out', async () => {
     const site = await Installation.prepare('operated', sharedEtcd);
     await site.installBarePods(sharedEtcd);
@@ -552,6 +565,8 @@ describe("an operator's bare pods", { timeout: 180_000 }, () => {
 });
 
 describe('the EtcdGuard that init prints', { timeout: 180_000 }, () => {
+  afterEach(removeGuards);
+
   test('allows deleting a StatefulSet if Helm manages it and its data is kept', async () => {
     const site = await Installation.create('released', sharedEtcd);
     const tryUninstall = () => admin.delete(site.set, { dryRun: ['All'] }).then(() => 'allowed', String);

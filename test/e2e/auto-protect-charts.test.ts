@@ -28,6 +28,7 @@ afterAll(() => cluster?.stop());
 async function prepare(namespace: string): Promise<ChartRelease> {
   const release = await ChartRelease.prepare(cluster.api, namespace);
   onTestFinished(() => release.stop());
+  onTestFinished(() => cluster.removeGuards(namespace));
   return release;
 }
 

@@ -57,6 +57,7 @@ async function startEtcd(
     metadata: { name },
     spec: { selector: { matchLabels: { app: name } }, policy: { shutdown: 'Allow' } },
   });
+  onTestFinished(() => api.admin.delete(`${GUARDS}?fieldSelector=metadata.name%3D${name}`));
   await waitForRecords(etcd, (raftIndex) => raftIndex > KEYS);
   return etcd;
 }

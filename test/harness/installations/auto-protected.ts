@@ -13,6 +13,7 @@ import type { KubeObject } from '../kubernetes/kube-client.ts';
 import type { CertificateAuthority } from '../network/certificates.ts';
 import { findFreePort } from '../network/loopback.ts';
 import { ManagedProcess } from '../processes/managed-process.ts';
+import { until } from '../processes/until.ts';
 import { startServiceNetwork, type ServiceNetwork } from '../network/service-network.ts';
 
 const DEPLOYMENT = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard';
@@ -219,6 +220,16 @@ export class AutoProtected {
     const conditions = [{ type: 'Ready', status: 'True' }];
     const status = { phase: 'Running', podIP, conditions, containerStatuses };
     await admin.patch(`${pods}/${hostname}/status`, { status });
+  }
+
+  /** Opts a namespace out and deletes its EtcdGuards, so that reconciling them takes no CPU time from later tests. */
+  async removeGuards(namespace: string): Promise<void> {
+    const { admin } = this.api;
+    const guards = `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards`;
+    const labels = { 'etcd-guard.io/protect': 'disabled' };
+    await admin.patch(`/api/v1/namespaces/${namespace}`, { metadata: { labels } });
+    // The admission policy sees the label with a delay.
+    await until(`the EtcdGuards of ${namespace} are deleted`, () => admin.delete(guards).then(() => true));
   }
 
   async stopReplica(): Promise<void> {
