@@ -20,6 +20,14 @@ const CONFIGURATION = '/apis/admissionregistration.k8s.io/v1/validatingwebhookco
 const FAILED_OPEN = 'apiserver_admission_webhook_fail_open_count';
 const DRY_RUN = { dryRun: ['All'] };
 const LEADER_DENIED = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead/;
+/** Most tests read the API server's metrics twice, which takes much longer with these. */
+const LARGE_HISTOGRAMS = [
+  'apiserver_request_body_size_bytes',
+  'apiserver_request_duration_seconds',
+  'apiserver_request_sli_duration_seconds',
+  'apiserver_response_sizes',
+  'etcd_request_duration_seconds',
+];
 
 let cluster: AutoProtected;
 let admin: KubeClient;
@@ -34,6 +42,7 @@ beforeAll(async () => {
     firstHost: 187,
     // The taint eviction controller needs an index that the DaemonSet controller creates.
     controllers: ['taint-eviction-controller', 'daemonset-controller'],
+    apiArgs: [`--disabled-metrics=${LARGE_HISTOGRAMS.join(',')}`],
   });
   ({ cluster, etcd } = upgraded);
   ({ admin } = cluster.api);

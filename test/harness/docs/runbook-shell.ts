@@ -49,6 +49,7 @@ export class RunbookShell {
       KUBECONFIG: api.kubeconfig,
       KUBECTL: requireBinary('kubectl', api.binaries),
       NODE: process.execPath,
+      NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
       PROGRAM: program,
       PATH: [directory.path, dirname(requireBinary('etcdctl')), process.env['PATH']].join(delimiter),
     });

@@ -18,7 +18,7 @@ import { findSteadyFlags } from './steady-etcd.ts';
 import { HANG_TIMEOUT_MS, until } from '../processes/until.ts';
 
 /** For an etcd whose leader must stay the same for minutes, although a busy machine may stall it for seconds. */
-export const LASTING_LEADER = { electionTimeoutMs: 5_000 };
+export const LASTING_LEADER = { electionTimeoutMs: 5_000, heartbeatMs: 500 };
 
 export interface EtcdCredentials {
   readonly username: string;

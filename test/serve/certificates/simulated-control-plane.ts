@@ -4,6 +4,7 @@ import { CertificateRotator } from '../../../src/serve/certificates/rotator.ts';
 import type { KubernetesApi, KubernetesObject } from '../../../src/kubernetes/api/api.ts';
 import type { ServingCertificate } from '../../../src/webhook/server/certificate.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
+import { memoize } from '../../harness/runner/memoize.ts';
 
 export const PLACE: CertificateLocation = {
   namespace: 'etcd-guard',
@@ -141,7 +142,7 @@ export class Replica {
 
   get serves(): X509Certificate | null {
     const last = this.served.at(-1);
-    return last === undefined ? null : new X509Certificate(last.cert);
+    return last === undefined ? null : parseCertificate(last.cert);
   }
 
   reconcile(): Promise<number> {
@@ -166,9 +167,12 @@ export class Replica {
   }
 }
 
+/** The random tests check the same few certificates after every step. */
+const parseCertificate = memoize((pem: string) => new X509Certificate(pem));
+
 export function parseCertificates(pem: string): readonly X509Certificate[] {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
-  return blocks.map((block) => new X509Certificate(block));
+  return blocks.map((block) => parseCertificate(block));
 }
 
 /** As a TLS client judges: a chain of two, and both valid at that time. */
