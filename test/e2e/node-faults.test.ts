@@ -272,7 +272,8 @@ describe.concurrent('etcd without a quorum', { timeout: 240_000 }, () => {
   );
 
   test.for(twins)('gets into diagnostic mode and out of it when all members crash, %s', async ([, guard], context) => {
-    const { db, name, pods } = await startEtcd(context, { guard, spec: likeBitnami, run: runUnlessIdle });
+    const options = { guard, spec: likeBitnami, run: runUnlessIdle };
+    const { db, name, pods, waitUntilReplaced } = await startEtcd(context, options);
     const setCommand = (command: readonly string[] | null) => {
       const template = { spec: { containers: [{ name: 'etcd', command }] } };
       return api.kubectl('patch', 'statefulset', name, '-p', JSON.stringify({ spec: { template } }));
@@ -285,7 +286,11 @@ describe.concurrent('etcd without a quorum', { timeout: 240_000 }, () => {
     for (const pod of pods) await waitForReadiness(`${PODS}/${pod}`, 'False');
     await setCommand(['sleep', 'infinity']);
     // Depending on its version, the controller does not replace a pod while another one is not Ready.
-    for (const pod of await db.listPods()) if (!isIdle(pod)) await api.kubectl('delete', 'pod', pod.metadata.name);
+    for (const { metadata } of (await db.listPods()).filter((pod) => !isIdle(pod))) {
+      // kubectl's own wait never ends if the pod is replaced just before its watch starts.
+      await api.kubectl('delete', 'pod', metadata.name, '--wait=false');
+      await waitUntilReplaced(metadata.name);
+    }
     await waitForIdlePods(3);
     await setCommand(null);
     await waitForIdlePods(2);
