@@ -178,8 +178,7 @@ test('advises deleting a pod that lacks its image if the rollout of a working on
         denial ?? '',
       )?.[1];
     });
-    // The stand-in kubelet ends this pod so quickly that kubectl could miss it, and wait for its successor to go.
-    await run(`${command} --wait=false`);
+    await run(command);
   }
   await kv.waitForRollout();
   expect((await kv.listPods()).map(getImage)).toEqual(['etcd:fixed', 'etcd:fixed', 'etcd:fixed']);
