@@ -448,7 +448,7 @@ describe('in audit mode', () => {
     );
     await createNamespaces('audit', ROWS);
   });
-  // The last test reads the metrics of all rows.
+  // The EtcdGuards stay until the end, because the last test reads the metrics of all rows.
   afterAll(() => removeGuards('audit', ROWS));
 
   test('check and wait keep their exit codes, and check names the mode', async () => {
