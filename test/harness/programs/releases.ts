@@ -21,7 +21,8 @@ export const RELEASES = {
   /** The last that keeps no record of a trial, and whose restore reads start scripts in its own way. */
   '0.5.0': 'a1b2a0647b2e69ab6d9cb86b3a4fb32b8b623449',
   '0.6.0': '23becc195e51d16bc75a925b4957b9fd71b834fd',
+  '0.7.0': '90421b8d1701d5ae42623cafc2767cb81fc63ebd',
 } as const;
 
 /** Each change is tested against this release. Only the nightly tier may use older releases. */
-export const LATEST_RELEASE = RELEASES['0.6.0'];
+export const LATEST_RELEASE = RELEASES['0.7.0'];
