@@ -75,9 +75,9 @@ async function isDeleted(owner: OwnerReference, claimUid: string, snapshot: Snap
     // Orphaning needs no advice: the garbage collector removes the owner references by itself.
     return areDependentsCollected(await readOwnerLifecycle(api, guard.namespace, owner, API_TIMEOUT_MS));
   }
-  // With `whenScaled: Delete` a claim is given to its last pod.
+  // With `whenScaled: Delete`, a scale-down makes each removed pod the owner of its claim.
   if (owner.kind === 'Pod') return !livePods.some(({ uid }) => uid === owner.uid);
-  // etcd-guard may not read an operator's objects, so the owners of other objects have to tell.
+  // etcd-guard has no permission to read an operator's object, so infer its state from the owner references to it.
   const liveOwners = await readOwnersOfWorkloads(snapshot);
   if (liveOwners.some(({ uid }) => uid === owner.uid)) return false;
   const isReplaced = [...(object.metadata.ownerReferences ?? []), ...liveOwners].some(

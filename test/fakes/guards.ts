@@ -37,14 +37,14 @@ export function loadedGuard(options: GuardOptions) {
   return { guard, selector, pods: pods.map((pod) => podAt(pod, addresses[pod] ?? getAddress(pod))) };
 }
 
-type LoadedGuard = ReturnType<typeof loadedGuard>;
+type GuardWithPods = ReturnType<typeof loadedGuard>;
 
 function podAt(name: string, address: string): PodFacts {
   return { name, address, hosts: [name], terminating: false, cordoned: false };
 }
 
 /** A GuardSource in memory, all of whose guards ask the given cluster. */
-export function createSource(etcd: EtcdCluster, ...loaded: readonly LoadedGuard[]) {
+export function createSource(etcd: EtcdCluster, ...loaded: readonly GuardWithPods[]) {
   const guards = loaded.map((one) => fakeGuard(one, etcd));
   return {
     guards,
@@ -59,7 +59,7 @@ export function createSource(etcd: EtcdCluster, ...loaded: readonly LoadedGuard[
   };
 }
 
-function fakeGuard({ guard, selector, pods }: LoadedGuard, etcd: EtcdCluster) {
+function fakeGuard({ guard, selector, pods }: GuardWithPods, etcd: EtcdCluster) {
   const { namespace } = guard;
   const ledger = new FakeLedger();
   const clusterFor = (target: string): GuardedCluster => ({

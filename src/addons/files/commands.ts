@@ -5,7 +5,7 @@ import { buildPodFromName } from '../../status/dry-run.ts';
 import { CommandError } from '../../cli/command.ts';
 import { FileSource } from './file-source.ts';
 import { buildFileSnapshot } from './file-snapshot.ts';
-import { type LoadedGuard, loadGuardFiles, type Fingerprints } from './file-guards.ts';
+import { type LoadedDocument, loadGuardFiles, type Fingerprints } from './file-guards.ts';
 import { formatProblem } from './document.ts';
 
 /**
@@ -38,7 +38,7 @@ export async function openGuardFiles(files: readonly string[], namespace: string
 export async function loadGuards(
   files: readonly string[],
   fingerprints?: Fingerprints,
-): Promise<readonly LoadedGuard[]> {
+): Promise<readonly LoadedDocument[]> {
   const { guards, problems } = await loadGuardFiles(files, fingerprints);
   if (problems !== undefined) throw new CommandError(problems.map(formatProblem));
   return guards;

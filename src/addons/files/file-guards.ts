@@ -7,8 +7,8 @@ import { readConnection } from './connection.ts';
 import { parseGuards, type ValidationResult, type GuardDocument, type Problem } from './document.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 
-/** A guard from a file, with the certificates and credentials that it references loaded. */
-export interface LoadedGuard {
+/** An EtcdGuard document from a file, with the certificates and credentials that it references. */
+export interface LoadedDocument {
   readonly document: GuardDocument;
   readonly settings: ConnectionSettings;
 }
@@ -23,9 +23,9 @@ export type Fingerprints = Map<string, string>;
 export async function loadGuardFiles(
   files: readonly string[],
   fingerprints: Fingerprints = new Map(),
-): Promise<ValidationResult<LoadedGuard>> {
+): Promise<ValidationResult<LoadedDocument>> {
   const problems: Problem[] = [];
-  const guards: LoadedGuard[] = [];
+  const guards: LoadedDocument[] = [];
   const locationsByKey = new Map<string, string>();
   await addFingerprints(files, fingerprints);
   for (const file of files) {
@@ -62,7 +62,7 @@ async function readGuardFile(file: string): Promise<ReturnType<typeof parseGuard
 }
 
 interface GuardFileEvents {
-  readonly onLoaded: (guards: readonly LoadedGuard[]) => void;
+  readonly onLoaded: (guards: readonly LoadedDocument[]) => void;
   /** Called once for each distinct set of problems. The guards that were loaded before stay active. */
   readonly onInvalid: (problems: readonly Problem[]) => void;
 }

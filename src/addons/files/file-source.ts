@@ -11,7 +11,7 @@ import type { Answer, Guard, PodFacts } from '../../decision/situation.ts';
 import type { ConnectionSettings, EtcdCluster } from '../../etcd/types.ts';
 import type { ActiveMs } from '../../concurrency/clock.ts';
 import { parseHost } from '../../kubernetes/connections/address.ts';
-import type { LoadedGuard } from './file-guards.ts';
+import type { LoadedDocument } from './file-guards.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
@@ -34,7 +34,7 @@ export interface FileSourceContext {
 export interface FileGuard {
   readonly guard: Guard;
   readonly ledger: MemoryLedger;
-  readonly loaded: LoadedGuard;
+  readonly loaded: LoadedDocument;
   readonly etcd: EtcdCluster;
   /**
    * The names of other guards whose `addresses` list one of this guard's pods. Guards that overlap only by selector are
@@ -54,7 +54,7 @@ export class FileSource implements GuardSource {
   #guards = new Map<string, FileGuard>();
   #byNamespace = new Map<string, FileGuard[]>();
 
-  constructor(loaded: readonly LoadedGuard[], context: FileSourceContext) {
+  constructor(loaded: readonly LoadedDocument[], context: FileSourceContext) {
     this.#context = context;
     this.replace(loaded);
   }
@@ -67,7 +67,7 @@ export class FileSource implements GuardSource {
    * Switches to newly loaded guards. Keeps the ledgers, and the connections whose settings are
    * unchanged.
    */
-  replace(loaded: readonly LoadedGuard[]): void {
+  replace(loaded: readonly LoadedDocument[]): void {
     const next = new Map<string, FileGuard>();
     const listingsByPod = Map.groupBy(loaded.flatMap(listPods), ({ pod }) => pod);
     for (const loadedGuard of loaded) {
@@ -103,7 +103,7 @@ export class FileSource implements GuardSource {
 }
 
 /** Lists the guard's pods as `namespace/name`, each with the name of the guard. */
-function listPods({ document: { metadata, spec } }: LoadedGuard) {
+function listPods({ document: { metadata, spec } }: LoadedDocument) {
   const pods = Object.keys(spec.members.addresses);
   return pods.map((pod) => ({ pod: `${metadata.namespace}/${pod}`, guardName: metadata.name }));
 }
@@ -116,7 +116,7 @@ function selectsPod({ loaded }: FileGuard, name: string, pod: TargetPod['pod']):
 }
 
 function buildFileGuard(
-  loaded: LoadedGuard,
+  loaded: LoadedDocument,
   context: FileSourceContext,
   previous: FileGuard | null,
 ): Omit<FileGuard, 'overlappingGuards'> {

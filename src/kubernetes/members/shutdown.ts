@@ -30,7 +30,7 @@ export async function readShutdown(
 ): Promise<'stop' | 'recreate' | null> {
   const { namespace, owner } = pod;
   try {
-    if (owner === null || !isStatefulSet(owner)) return await readCollection(pod, request, api, timeoutMs);
+    if (owner === null || !isStatefulSet(owner)) return await readGarbageCollection(pod, request, api, timeoutMs);
     const set = await api.get(statefulSetsIn(namespace), owner.name, timeoutMs);
     const lifecycle = getOwnerLifecycle(owner, set);
     if (set === null || areDependentsCollected(lifecycle)) return 'stop';
@@ -58,8 +58,13 @@ export async function readShutdownFacts(
   };
 }
 
-/** Returns `stop` if the garbage collector asks for a pod whose owner went with the operator's object. */
-async function readCollection(pod: PodSnapshot, { caller, guard }: ShutdownRequest, api: ApiGetter, timeoutMs: number) {
+/** Returns `stop` if the garbage collector deletes a pod whose owner was deleted with the operator's object. */
+async function readGarbageCollection(
+  pod: PodSnapshot,
+  { caller, guard }: ShutdownRequest,
+  api: ApiGetter,
+  timeoutMs: number,
+) {
   if (!mayBeGarbageCollector(caller)) return null;
   return (await wentWithOperatorObject(pod.owner?.uid, guard, api, timeoutMs)) ? 'stop' : null;
 }

@@ -78,7 +78,10 @@ export interface LoginProblem {
   readonly detail: string;
 }
 
-/** Both fields can be set, because older versions of etcd report their status without authentication. */
+/**
+ * The result of querying a member. It can have both an answer and a login problem: without valid credentials, older
+ * versions of etcd still report their status, but don't let us read keys.
+ */
 export interface Reply {
   readonly answer: Answer | null;
   readonly loginProblem: LoginProblem | null;

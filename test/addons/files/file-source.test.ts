@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { NewReservation } from '../../../src/webhook/admission/guard-source.ts';
 import { buildClusterView } from '../../../src/decision/cluster-view.ts';
 import { FileSource } from '../../../src/addons/files/file-source.ts';
-import type { LoadedGuard } from '../../../src/addons/files/file-guards.ts';
+import type { LoadedDocument } from '../../../src/addons/files/file-guards.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard } from './guards.ts';
 import { deletion, eviction } from '../../fakes/requests.ts';
@@ -15,7 +15,7 @@ const ENTRY: NewReservation = {
   handOffTo: null,
 };
 
-function createSourceWith(...guards: readonly LoadedGuard[]) {
+function createSourceWith(...guards: readonly LoadedDocument[]) {
   const connected: FakeEtcd[] = [];
   const viewed: string[] = [];
   const process = { activeMs: 0 };
@@ -40,7 +40,7 @@ function createSourceWith(...guards: readonly LoadedGuard[]) {
   return { source, connected, viewed, listSelectingGuards, getCluster, process };
 }
 
-async function reload(next: LoadedGuard) {
+async function reload(next: LoadedDocument) {
   const made = createSourceWith(loadedGuard({ pods: PODS }));
   const cluster = made.getCluster('etcd-1');
   await cluster.etcd.ask(cluster.endpoints, 1_000);

@@ -1,5 +1,5 @@
 import { FileSource } from '../../../src/addons/files/file-source.ts';
-import type { LoadedGuard } from '../../../src/addons/files/file-guards.ts';
+import type { LoadedDocument } from '../../../src/addons/files/file-guards.ts';
 import { parseGuards, type GuardDocument } from '../../../src/addons/files/document.ts';
 import type { Policy } from '../../../src/decision/situation.ts';
 import type { ConnectionSettings, EtcdCluster } from '../../../src/etcd/types.ts';
@@ -17,7 +17,7 @@ export interface GuardOptions {
 }
 
 /** A guard as it comes from a file, `default/etcd` unless told otherwise. */
-export function loadedGuard(options: GuardOptions): LoadedGuard {
+export function loadedGuard(options: GuardOptions): LoadedDocument {
   const { namespace = 'default', name = 'etcd', pods = [], selector } = options;
   const { policy = {}, suspend } = options;
   const parsed = parseGuards(
@@ -40,7 +40,7 @@ export function loadedGuard(options: GuardOptions): LoadedGuard {
 }
 
 /** Guards in memory mode over the given cluster; time is `performance.now()`, real or faked. */
-export function createSource(etcd: EtcdCluster, ...guards: readonly LoadedGuard[]): FileSource {
+export function createSource(etcd: EtcdCluster, ...guards: readonly LoadedDocument[]): FileSource {
   return new FileSource(guards, {
     connect: () => etcd,
     activeMs: () => 0,

@@ -2,8 +2,8 @@ const INITIAL_DELAY_MS = 1_000;
 const MAX_DELAY_MS = 60_000;
 
 /**
- * Limits how often a namespace's label is put back, since a tool might remove it again at once. The delay counts from
- * the last write, so a label that is removed now and then comes back without any.
+ * Exponential backoff for restoring a namespace's label, which avoids a write loop with a tool that keeps removing the
+ * label. The delay starts at our last write, not at the removal, so a label that is rarely removed is restored at once.
  */
 export class LabelBackoff {
   readonly #writes = new Map<string, { readonly atMs: number; readonly delayMs: number }>();

@@ -30,7 +30,10 @@ const eventSchema = z.object({
 
 type SkipEvent = z.output<typeof eventSchema>;
 
-/** The reasons whose cause only the Event knows. For the others, the Event's message is not used. */
+/**
+ * For these reasons, the report quotes the Event's message, because the details are stored nowhere else. For all other
+ * reasons, the report builds its own message.
+ */
 const REASONS_WITH_DETAILS: ReadonlySet<string> = new Set([
   'UnknownConnection',
   'SharedLabels',
