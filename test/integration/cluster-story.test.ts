@@ -75,10 +75,11 @@ test("prints kubectl's log lines, but leaves them out of the output that a step 
 });
 
 async function runStory(kubectl: string, ...steps: readonly string[]) {
+  // A shell function won't do: bash 3.2 would pass it the IFS of the `read` that takes its output.
+  await writeFile(join(scratch.path, 'kubectl'), `#!/bin/sh\n${kubectl}\n`, { mode: 0o755 });
   const script = [
     'set -euo pipefail',
-    `answer() { ${kubectl}; }`,
-    `root='${ROOT}' kubectl=(answer)`,
+    `root='${ROOT}' kubectl=(./kubectl)`,
     '. "$root/scripts/lib/cluster-story.sh"',
     ...steps,
   ].join('\n');
@@ -88,7 +89,7 @@ async function runStory(kubectl: string, ...steps: readonly string[]) {
 test('prints commands that a shell reads as the same arguments', async () => {
   const { stdout } = await runStory(
     `printf '[%s]' "$@"`,
-    `shown="$(story_show exec 'up{job="a"} > 0' "it's" '' '$HOME' | sed -n 's/^. kubectl/answer/p')"`,
+    `shown="$(story_show exec 'up{job="a"} > 0' "it's" '' '$HOME' | sed -n 's|^. kubectl|./kubectl|p')"`,
     'eval "$shown"',
   );
   expect(stdout).toBe(`[exec][up{job="a"} > 0][it's][][$HOME]`);
