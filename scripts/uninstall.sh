@@ -34,7 +34,7 @@ done
 read -ra kubectl <<<"${KUBECTL:-kubectl}"
 # If no cluster is configured, kubectl tries this address instead of localhost:8080, and rejects it.
 export KUBERNETES_MASTER="${KUBERNETES_MASTER:-/the-kubeconfig-selects-no-cluster}"
-command -v "${kubectl[0]}" >/dev/null || { say "${kubectl[0]} is not installed"; exit 1; }
+[ -n "$dry_run" ] || command -v "${kubectl[0]}" >/dev/null || { say "${kubectl[0]} is not installed"; exit 1; }
 
 failed=''
 # run WHAT ARGUMENT...: runs one kubectl command. A failure is reported, and the script goes on.
