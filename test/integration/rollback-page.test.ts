@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { listCrdFields, readManifest } from '../harness/guard/crd-fields.ts';
 import { readEarlierFile } from '../harness/programs/earlier-program.ts';
-import { RELEASES } from '../harness/programs/releases.ts';
+import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
 import { casesNightly } from '../harness/runner/once.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
@@ -10,6 +10,7 @@ const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
 /** What the docs call each released revision. */
 const VERSIONS = {
+  [RELEASES['0.7.0']]: '0.7.0',
   [RELEASES['0.6.0']]: '0.6.0',
   [RELEASES['0.5.0']]: '0.5.0',
   [RELEASES['0.4.1']]: '0.4.1',
@@ -42,8 +43,9 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 }
 
 test.each([
-  [RELEASES['0.6.0'], null],
+  [LATEST_RELEASE, null],
   ...casesNightly([
+    [RELEASES['0.6.0'], RELEASES['0.7.0']],
     [RELEASES['0.5.0'], RELEASES['0.6.0']],
     [RELEASES['0.4.1'], RELEASES['0.5.0']],
     [RELEASES['0.4.0'], RELEASES['0.4.1']],

@@ -32,6 +32,7 @@ const NIGHTLY_FILES = new Set(
     'e2e/upgrade',
     'integration/etcd-upgrade',
     'integration/node-releases',
+    'integration/trial-versions',
     // They repeat other tests with a heavier program: a browser, a terminal, npm, or thousands of connections.
     'integration/completion',
     'integration/hostile-connections',
