@@ -1,4 +1,4 @@
-import { formatRemoveOwnersCommand } from '../decision/messages/deletion-protection.ts';
+import { formatRemoveOwnersCommand, REMOVAL_PAGE } from '../decision/messages/deletion-protection.ts';
 import { formatNames } from '../decision/messages/format.ts';
 import { API_TIMEOUT_MS, onApiError, type KubernetesObject } from '../kubernetes/api/api.ts';
 import { buildFalseCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
@@ -34,7 +34,7 @@ export async function readDeletedOwnerCondition(snapshot: Snapshot): Promise<Con
   );
   const names = (await Promise.all(checks)).flat();
   if (names.length === 0) return null;
-  const message = `the owner of ${formatNames(names)} is deleted, and the garbage collector keeps trying to delete these PVCs. To keep them, and let the owner's deletion finish, remove their owner references: \`${formatRemoveOwnersCommand(guard.namespace, names)}\``;
+  const message = `the owner of ${formatNames(names)} is deleted, and the garbage collector keeps trying to delete these PVCs. To keep them, and let the owner's deletion finish, remove their owner references: \`${formatRemoveOwnersCommand(guard.namespace, names)}\`. To delete the data instead, see ${REMOVAL_PAGE}`;
   return buildFalseCondition('ClaimOwnerDeleted', message);
 }
 

@@ -525,7 +525,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         cluster.replicas,
         locked,
         first.name,
-        unverifiablePattern(locked, first.name, `${title} lacks password \\(it has username\\)`, mend),
+        unverifiablePattern(locked, first.name, `${title} lacks password \\(it has username\\); see docs/.+`, mend),
       );
       await writeSecret(cluster, 'etcd-auth', { username: 'root', password: 'wrong' });
       // Which calls need a login depends on etcd's version. If none does, the wrong password has no effect.

@@ -556,6 +556,7 @@ describe('PVCs', () => {
       await advance(INTERVAL_MS);
       expect(getStatus().reason).toBe('ClaimOwnerDeleted');
       await expectShownEverywhere('DataKept', REMOVE_OWNERS);
+      await expectShownEverywhere('DataKept', 'docs/remove-etcd.md');
       for (const pod of PODS) api.put(claimObject(`data-${pod}`));
       await advance(INTERVAL_MS);
       expect(findCondition('DataKept')).toBeUndefined();

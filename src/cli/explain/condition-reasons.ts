@@ -34,7 +34,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'the garbage collector is waiting to delete PVCs with data',
     "The StatefulSet, pod or custom resource that owns these PVCs was deleted. The garbage collector keeps retrying, and deletes the PVCs as soon as nothing denies that. Members that use these PVCs again don't count towards the quorum when etcd-guard checks a deletion.",
     "To keep the PVCs, remove their owner references with the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
-    'To delete the PVCs, turn deletion protection off (docs/deletion-protection.md).',
+    'A new etcd cluster of the same name can start on these PVCs, with the old data. To delete the data, stop etcd and turn deletion protection off (docs/remove-etcd.md).',
   ],
   Suspended: [
     'nothing is protected, on purpose',

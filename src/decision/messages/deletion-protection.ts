@@ -9,6 +9,9 @@ export interface DeletionProtector {
   readonly managedBy: string | null;
 }
 
+/** The page with the steps that delete an etcd cluster's data on purpose. */
+export const REMOVAL_PAGE = 'docs/remove-etcd.md';
+
 export const UNPROTECTED_IN_AUDIT_MODE = 'Deletion protection has no effect in audit mode.';
 
 /** Returns the step that turns deletion protection off. */
@@ -44,5 +47,8 @@ export function findDeletedOwnerAdvice({ guards: [guard], pods }: Evidence): Adv
 }
 
 export function buildRemoveOwnersAdvice(namespace: string, claims: readonly string[]): Advice {
-  return ['to keep a PVC whose owner is deleted, remove that reference', formatRemoveOwnersCommand(namespace, claims)];
+  return [
+    `to keep a PVC whose owner is deleted, remove that reference (${REMOVAL_PAGE} shows how to delete the data instead)`,
+    formatRemoveOwnersCommand(namespace, claims),
+  ];
 }

@@ -6,6 +6,7 @@ import { formatRetryCommand, formatSuspendCommand } from './guard-command.ts';
 import { formatRepairLink } from './repair-page.ts';
 import { findRejectedSetting } from '../cause.ts';
 
+export const PASSWORD_LINK = 'docs/etcdguard.md#add-a-password';
 const REPAIR_LINK = formatRepairLink('the-certificate-authority-or-the-password-changes');
 
 /** What has changed since connecting last worked, and the steps that follow from it. */
@@ -24,7 +25,7 @@ export function lacksUser(answer: Answer | undefined): boolean {
  * only passwords that etcd's pods use.
  */
 export function formatCredentialsAdvice({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
-  return `put the password of etcd's root user into a Secret, name it in spec.members.auth of EtcdGuard ${namespace}/${name}, and give etcd-guard a Role to read that Secret (see docs/etcdguard.md#add-a-password)`;
+  return `put the password of etcd's root user into a Secret, name it in spec.members.auth of EtcdGuard ${namespace}/${name}, and give etcd-guard a Role to read that Secret (see ${PASSWORD_LINK})`;
 }
 
 /** Returns the next step if members want a certificate that auto-protect may not read, or else null. */

@@ -24,8 +24,11 @@ export interface SourceContents {
    * unreadable.
    */
   find(source: Source): Buffer | null;
-  /** Like `find`, but also throws if the key is missing or empty. */
-  require(source: Source): Buffer;
+  /**
+   * Like `find`, but also throws if the key is missing or empty. `link` names the page that explains how to replace a
+   * missing object or key.
+   */
+  require(source: Source, link?: string): Buffer;
 }
 
 /** The connection settings can't be built. The message is safe to show in a denial. */
@@ -63,22 +66,23 @@ export async function readSources(
   const distinct = new Map(sources.map((source) => [getObjectId(source), source]));
   const requests = [...distinct].map(async ([id, source]) => [id, await orApiError(get(source))] as const);
   const objects = new Map(await Promise.all(requests));
-  const getObject = (source: Source): Contents => {
+  const getObject = (source: Source, hint = ''): Contents => {
     const object = objects.get(getObjectId(source)) ?? null;
     if (object instanceof ApiError) {
       throw new SettingsError(`${source.displayName} can't be read: ${describeReadError(object)}`, isTransient(object));
     }
     if (object !== null) return object;
     const keys = sources.filter((other) => getObjectId(other) === getObjectId(source)).map(({ key }) => key);
-    throw new SettingsError(`${source.displayName} does not exist; it must have ${formatKeys(keys)}`);
+    throw new SettingsError(`${source.displayName} does not exist; it must have ${formatKeys(keys)}${hint}`);
   };
-  const find = (source: Source): Buffer | null => getContent(getObject(source), source);
   return {
-    find,
-    require: (source) => {
-      const data = find(source);
+    find: (source) => getContent(getObject(source), source),
+    require: (source, link) => {
+      const hint = link === undefined ? '' : `; see ${link}`;
+      const object = getObject(source, hint);
+      const data = getContent(object, source);
       if (data !== null) return data;
-      throw new SettingsError(`${source.displayName} lacks ${source.key}${describeExistingKeys(getObject(source))}`);
+      throw new SettingsError(`${source.displayName} lacks ${source.key}${describeExistingKeys(object)}${hint}`);
     },
   };
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { PASSWORD_LINK } from '../../decision/messages/rejected-credentials.ts';
 import type { ConnectionSettings, EtcdCluster, TlsSettings } from '../../etcd/types.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../guards/names.ts';
 import { findCredentialProblem, findTlsProblem, decodeCredential } from './credentials.ts';
@@ -161,22 +162,23 @@ function buildSettings(
 ): ConnectionSettings {
   const { tls, auth } = members;
   const { username, password } = references;
-  const requireCredential = (source: Source): string => {
-    const content = sources.require(source);
-    const problem = findCredentialProblem(content);
-    if (problem === null) return decodeCredential(content);
-    throw new SettingsError(`${source.displayName} has a ${source.key} that ${problem}`);
-  };
   return {
     tls: tls === undefined ? null : buildTlsSettings(tls, references, sources),
     auth: password && {
-      username: username === null ? (auth?.user ?? DEFAULT_USER) : requireCredential(username),
-      password: requireCredential(password),
+      username: username === null ? (auth?.user ?? DEFAULT_USER) : requireCredential(username, sources),
+      password: requireCredential(password, sources),
       // Keep the user name out of messages. Otherwise anyone who can write an EtcdGuard could point `auth.username` at
       // any Secret of the namespace, and read the value in the EtcdGuard's status.
       ...(canReadAllSecrets && username && { shownAs: `(${username.key} of Secret ${username.name})` }),
     },
   };
+}
+
+function requireCredential(source: Source, sources: SourceContents): string {
+  const content = sources.require(source, PASSWORD_LINK);
+  const problem = findCredentialProblem(content);
+  if (problem === null) return decodeCredential(content);
+  throw new SettingsError(`${source.displayName} has a ${source.key} that ${problem}`);
 }
 
 function buildTlsSettings(tls: Tls, references: SourceReferences, sources: SourceContents): TlsSettings {

@@ -181,8 +181,8 @@ describe('an unusable Secret', () => {
   });
 
   test.each([
-    [{ username: 'root' }, 'lacks password (it has username)'],
-    [{ password: 'x' }, 'lacks username (it has password)'],
+    [{ username: 'root' }, 'lacks password (it has username); see docs/etcdguard.md#add-a-password'],
+    [{ password: 'x' }, 'lacks username (it has password); see docs/etcdguard.md#add-a-password'],
     [{ username: '\n', password: 'x' }, 'has a username that is empty'],
   ])('is reported when it has only %j: %s', async (data, fault) => {
     api.put(secretObject('auth', data));
