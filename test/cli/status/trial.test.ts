@@ -38,9 +38,8 @@ test('the report is as docs/audit-mode.md shows it, and its note says what is mi
     lastCaller: 'bob',
     operations: [part('Eviction', 1, ['bob'], last)],
   };
-  const [report, , note] = format({ ...EMPTY, wouldDeny: [{ ...DENIAL, count: 3, operations }], wouldTransfer }).split(
-    '\n\n',
-  );
+  const wouldDeny = [{ ...DENIAL, reason: 'QuorumAtRisk', count: 3, operations }];
+  const [report, , note] = format({ ...EMPTY, wouldDeny, wouldTransfer }).split('\n\n');
   expect(readPage('docs/audit-mode.md')).toContain(`text\n${report}\n\`\`\``);
   expect(note).toContain('A deleted etcd cluster is not in this report');
   expect(note).toContain("If the API server can't reach the webhook, nothing is recorded");

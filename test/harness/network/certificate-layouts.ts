@@ -1,5 +1,11 @@
 import type { CertificateProblem } from '../../../src/text/certificate-problem.ts';
-import { CertificateAuthority, createSelfSigned, type Certificate, type CertificateRequest } from './certificates.ts';
+import {
+  CA_KEY_USAGES,
+  CertificateAuthority,
+  createSelfSigned,
+  type Certificate,
+  type CertificateRequest,
+} from './certificates.ts';
 
 /** What a server presents, and what its clients trust. */
 export interface ServedChain extends Certificate {
@@ -25,6 +31,7 @@ const issuing = await root.createIntermediate('issuing');
 const below = await issuing.createIntermediate('below');
 const sibling = await root.createIntermediate('sibling');
 const expired = await root.createIntermediate('expired', PAST);
+const unconstrained = await root.createIntermediate('unconstrained', {}, [CA_KEY_USAGES]);
 const namesake = await CertificateAuthority.create('root');
 
 interface Chain {
@@ -124,6 +131,7 @@ const ACCEPTED_BY_GO_ONLY: Rejections = {
 
 const REJECTED_BY_GO_ONLY: typeof ACCEPTED_BY_ALL = {
   'the name only as the common name': fromIntermediate((name) => ({ commonName: name, names: [] })),
+  'an intermediate without basicConstraints': chain({ signer: unconstrained, bundle: [unconstrained] }),
 };
 
 function listAccepted(layouts: typeof ACCEPTED_BY_ALL, go: CertificateLayout['go']): readonly CertificateLayout[] {

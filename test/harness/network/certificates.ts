@@ -20,10 +20,8 @@ import {
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const HOUR_MS = 3_600_000;
 const NETSCAPE_CLIENT = new Extension('2.16.840.1.113730.1.1', false, Uint8Array.of(0x03, 0x02, 0x07, 0x80));
-const CA_EXTENSIONS = [
-  new BasicConstraintsExtension(true, undefined, true),
-  new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.digitalSignature, true),
-];
+export const CA_KEY_USAGES = new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.digitalSignature, true);
+const CA_EXTENSIONS = [new BasicConstraintsExtension(true, undefined, true), CA_KEY_USAGES];
 
 type X509Certificate = Awaited<ReturnType<typeof X509CertificateGenerator.create>>;
 type KeyPair = webcrypto.CryptoKeyPair;
@@ -87,7 +85,11 @@ export class CertificateAuthority {
   }
 
   /** Creates a CA that this one has signed. */
-  async createIntermediate(commonName: string, period: Period = {}): Promise<CertificateAuthority> {
+  async createIntermediate(
+    commonName: string,
+    period: Period = {},
+    extensions = CA_EXTENSIONS,
+  ): Promise<CertificateAuthority> {
     const keys = await generateKeys();
     const certificate = await X509CertificateGenerator.create({
       serialNumber: serialNumber(),
@@ -97,7 +99,7 @@ export class CertificateAuthority {
       publicKey: keys.publicKey,
       signingKey: this.#keys.privateKey,
       signingAlgorithm: ALGORITHM,
-      extensions: CA_EXTENSIONS,
+      extensions,
     });
     return new CertificateAuthority(certificate, keys);
   }
