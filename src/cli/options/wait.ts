@@ -14,7 +14,8 @@ Examples:
   # Restart one pod after another. The leader can be deleted only after a leadership transfer.
   for pod in etcd-0 etcd-1 etcd-2; do
     etcd-guard handoff $pod --yes &&
-      etcd-guard wait $pod --for=deletable --timeout=5m && kubectl delete pod $pod &&
+      etcd-guard wait $pod --for=deletable --timeout=5m &&
+      kubectl delete pod $pod --wait=false &&
       etcd-guard wait $pod --for=healthy --timeout=5m || break
   done
 

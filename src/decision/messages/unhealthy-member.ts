@@ -68,7 +68,9 @@ export function buildOutdatedPodAdvice(pod: string, { guard }: MessageContext): 
   const partition = `'{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}'`;
   const needsPartition = set.templateUpdate === 'NeedsPartition';
   const caveat = ` (this sets partition to 0: see ${formatRepairLink('update-the-chart-or-the-manifests')})`;
-  const commands = [...(needsPartition ? [`patch statefulset ${set.name} -p ${partition}`] : []), `delete pod ${pod}`];
+  // No wait: kubectl might mistake the new pod for the old one, and wait forever.
+  const deletePod = `delete pod ${pod} --wait=false`;
+  const commands = [...(needsPartition ? [`patch statefulset ${set.name} -p ${partition}`] : []), deletePod];
   return [
     `if the new template fixes ${pod}, delete that pod: it has the old one, and the rollout does not get to it${needsPartition ? caveat : ''}`,
     commands.map((args) => `kubectl ${args} -n ${guard.namespace}`).join(' && '),
