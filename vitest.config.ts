@@ -11,6 +11,8 @@ process.env['FUZZ_SEED'] = String(SEED);
 
 // If no cluster is configured, kubectl and Helm try this address instead of localhost:8080, and reject it.
 process.env['KUBERNETES_MASTER'] = '/the-test-configured-no-cluster';
+// The defaults in a developer's ~/.kube/kuberc would change what kubectl does.
+process.env['KUBERC'] = 'off';
 
 /** Random searches, models and fuzzers. */
 const MODEL = [

@@ -209,6 +209,8 @@ PATH="$scratch/bin:$PATH"
 (umask 077 && kubectl config view --flatten --minify --context "$context" >"$scratch/kubeconfig")
 export KUBECONFIG="$scratch/kubeconfig"
 unset KUBECTL
+# ~/.kube/kuberc could make those commands ask for confirmation.
+export KUBERC=off
 in_use="$(kubectl get namespace/{etcd,etcd-guard} crd/etcdguards.etcd-guard.io --ignore-not-found -o name)"
 [ -z "$in_use" ] || { setup_say "this test needs a throwaway cluster, but this one has: ${in_use//$'\n'/, }"; exit 1; }
 

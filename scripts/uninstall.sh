@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Removes etcd-guard from a cluster. The webhook configurations and admission policies are deleted first, so no request
 # is denied any more even if a later step fails. You can run the script again, and on a partial installation.
-# The script does not delete etcd's pods or their data. At the end it counts the pods that still have injected content.
+# The script does not delete etcd's pods or their data. At the end it checks that etcd-guard's objects are gone, and
+# counts the pods that still have injected content.
 #
 # Warning: Deletion protection ends. Kubernetes then deletes the PVCs whose owner was deleted, and their data is lost.
 # Look for such PVCs first (docs/uninstall.md).
@@ -45,8 +46,42 @@ run() {
   "${kubectl[@]}" "$@" || { say "failed: $what"; failed=1; }
 }
 
-# serves TYPE: whether the server has that resource type. If it does not, there is nothing to delete.
-serves() { [ -n "$dry_run" ] || "${kubectl[@]}" get "$1" -A --ignore-not-found >/dev/null 2>&1; }
+# These flags override the defaults in ~/.kube/kuberc. KUBERC=off would also drop its allowlist of credential plugins.
+# A kubectl that lacks --interactive reads no kuberc.
+delete_flags=()
+if [ -z "$dry_run" ] && "${kubectl[@]}" delete --interactive=false --help >/dev/null 2>&1; then
+  delete_flags=(--interactive=false --wait=true)
+fi
+
+# Each entry has the arguments of a `kubectl get` that must find nothing.
+removed=()
+
+# remove WHAT ARGUMENT...: deletes the objects that the arguments select.
+remove() {
+  run "$1" delete "${@:2}" ${delete_flags[@]+"${delete_flags[@]}"}
+  removed+=("${*:2}")
+}
+
+# kubectl also succeeds if it has cancelled a deletion, and a GitOps tool may have created an object again.
+check_removed() {
+  local entry selection found
+  [ -z "$dry_run" ] || return 0
+  for entry in "${removed[@]}"; do
+    read -ra selection <<<"$entry"
+    if ! found="$("${kubectl[@]}" get "${selection[@]}" --ignore-not-found -o name)"; then
+      say "failed: checking $entry"
+      failed=1
+    elif [ -n "$found" ]; then
+      say "still found by \`get ${entry/ --ignore-not-found/}\`: ${found//$'\n'/, }"
+      failed=1
+    fi
+  done
+}
+
+# serves TYPE: false if the server lacks that resource type. After any other error, such objects may exist.
+serves() {
+  [ -n "$dry_run" ] || [[ "$("${kubectl[@]}" get "$1" 2>&1 >/dev/null)" != *"doesn't have a resource type"* ]]
+}
 
 # Prints "NAMESPACE NAME" of each Role from `etcd-guard init` that is bound only to etcd-guard. If these stayed, anyone
 # who created the namespace etcd-guard again could read their Secrets.
@@ -62,56 +97,58 @@ if [ -z "$dry_run" ]; then
   "${kubectl[@]}" get namespaces >/dev/null || { say 'the API server does not answer: nothing was changed'; exit 1; }
 fi
 
-run 'the webhook configurations: deletions of pods and changes of locked objects may still be denied' \
-  delete validatingwebhookconfiguration etcd-guard etcd-guard-locks --ignore-not-found
+remove 'the webhook configurations: deletions of pods and changes of locked objects may still be denied' \
+  validatingwebhookconfiguration etcd-guard etcd-guard-locks --ignore-not-found
+check_removed
 if [ -n "$failed" ]; then
   say 'stopping here: with its webhook configuration but without etcd-guard, no etcd pod could be deleted'
   exit 1
 fi
 
 # Injection (deploy/webhook/components/injection), if it is installed.
-run 'the mutating webhook configuration' delete mutatingwebhookconfiguration etcd-guard-injection --ignore-not-found
+remove 'the mutating webhook configuration' mutatingwebhookconfiguration etcd-guard-injection --ignore-not-found
 
 # Deletion protection and the fallback policy (deploy/webhook/components/role-floor), if they are installed.
 # They go before the CRD: without it the first of them would refuse to delete labelled namespaces and their PVCs.
 for type in validatingadmissionpolicybinding validatingadmissionpolicy; do
   if serves "$type"; then
-    run "the $type" delete "$type" --ignore-not-found \
+    remove "the $type" "$type" --ignore-not-found \
       {deletion-protection-or-missing-crd,deletion-protection,leader-floor}.etcd-guard.io
   fi
 done
 
 # API Priority and Fairness (deploy/webhook/components/flow-control), if it is installed.
 for type in flowschema prioritylevelconfiguration; do
-  if serves "$type"; then run "the $type" delete "$type" etcd-guard --ignore-not-found; fi
+  if serves "$type"; then remove "the $type" "$type" etcd-guard --ignore-not-found; fi
 done
 
-run 'the namespace etcd-guard' delete namespace etcd-guard --ignore-not-found
-run 'the cluster-wide permissions' delete clusterrolebinding,clusterrole --ignore-not-found \
+remove 'the namespace etcd-guard' namespace etcd-guard --ignore-not-found
+remove 'the cluster-wide permissions' clusterrolebinding,clusterrole --ignore-not-found \
   etcd-guard etcd-guard-certificate etcd-guard-view etcd-guard-edit etcd-guard-role-labels etcd-guard-injection \
   etcd-guard-locks etcd-guard-locks-webhook etcd-guard-auto-protect etcd-guard-auto-protect-secrets
 
 # These policies limit auto-protect's permissions (deploy/webhook/components/auto-protect), so they go after those.
 for type in validatingadmissionpolicybinding validatingadmissionpolicy; do
   if serves "$type"; then
-    run "the $type" delete "$type" auto-protect-{namespaces,guards}.etcd-guard.io --ignore-not-found
+    remove "the $type" "$type" auto-protect-{namespaces,guards}.etcd-guard.io --ignore-not-found
   fi
 done
 
 if [ -z "$keep_guards" ]; then
-  run 'the stand-ins of the control plane' delete namespace etcd-control-plane --ignore-not-found
+  remove 'the stand-ins of the control plane' namespace etcd-control-plane --ignore-not-found
   for name in etcd-guard-secrets etcd-guard-client-tls; do
-    run 'the permissions to read Secrets' delete rolebinding,role -A --field-selector="metadata.name=$name"
+    remove 'the permissions to read Secrets' rolebinding,role -A --field-selector="metadata.name=$name"
   done
   granted="$(list_roles_from_init)" || { say 'failed: listing the Roles from etcd-guard init'; failed=1; }
   while read -r namespace name; do
     [ -n "$name" ] || continue
-    run 'the permissions to read Secrets' delete rolebinding,role -n "$namespace" "$name" --ignore-not-found
+    remove 'the permissions to read Secrets' rolebinding,role -n "$namespace" "$name" --ignore-not-found
   done <<<"$granted"
-  run 'the EtcdGuards and their CRD' delete crd etcdguards.etcd-guard.io --ignore-not-found
-  run 'the ExclusiveLocks and their CRD' delete crd exclusivelocks.etcd-guard.io --ignore-not-found
+  remove 'the EtcdGuards and their CRD' crd etcdguards.etcd-guard.io --ignore-not-found
+  remove 'the ExclusiveLocks and their CRD' crd exclusivelocks.etcd-guard.io --ignore-not-found
   for label in etcd-guard.io/protect etcd-guard.io/lock; do
     run 'the labels on namespaces' label namespaces -l "$label" "$label-"
+    removed+=("namespaces -l $label")
   done
   # One namespace at a time, since label has no -A before kubectl 1.21.
   namespaces=()
@@ -124,8 +161,10 @@ if [ -z "$keep_guards" ]; then
   for namespace in ${namespaces[@]+"${namespaces[@]}"}; do
     run 'the labels on pods' label pods -n "$namespace" -l etcd-guard.io/role etcd-guard.io/role-
   done
+  removed+=('pods -A -l etcd-guard.io/role')
 fi
 
+check_removed
 if [ -n "$failed" ]; then say 'some steps failed: see above, then run this again'; exit 1; fi
 if [ -n "$dry_run" ]; then exit 0; fi
 

@@ -84,7 +84,11 @@ work="$(mktemp -d "${TMPDIR:-/tmp}/webhook-certs.XXXXXX")"
 request=''
 cleanup() {
   rm -rf "$work"
-  [ -z "$request" ] || "${kubectl[@]}" delete csr "$request" --ignore-not-found >/dev/null || true
+  [ -n "$request" ] || return 0
+  local flags=(--ignore-not-found)
+  # ~/.kube/kuberc can make kubectl ask for confirmation. Old versions of kubectl lack both that file and the flag.
+  if "${kubectl[@]}" delete --interactive=false --help >/dev/null 2>&1; then flags+=(--interactive=false); fi
+  "${kubectl[@]}" delete csr "$request" "${flags[@]}" >/dev/null || true
 }
 trap cleanup EXIT
 
@@ -172,9 +176,10 @@ openssl x509 -in "$work/tls.crt" -noout -text | tr -s ', ' '\n' | grep -Fix "DNS
   die "the certificate would not be accepted for the Service: it lacks the name $base.svc"
 
 if [ -n "$secret" ]; then
+  # ~/.kube/kuberc can turn on server-side apply, which refuses to overwrite a Secret that another tool has written.
   "${kubectl[@]}" -n "$namespace" create secret generic "$secret" --type=kubernetes.io/tls \
     --from-file="$work/ca.crt" --from-file="$work/tls.crt" --from-file="$work/tls.key" \
-    --dry-run=client -o yaml | "${kubectl[@]}" apply -f - >/dev/null ||
+    --dry-run=client -o yaml | "${kubectl[@]}" apply -f - --server-side=false --force-conflicts=false >/dev/null ||
     die "Secret $namespace/$secret was not written"
   say "stored as Secret $namespace/$secret"
 fi

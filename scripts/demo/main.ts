@@ -74,7 +74,8 @@ async function setUp(kubernetes: boolean, signal: AbortSignal): Promise<DemoPart
     binaries === undefined ? null : startKubeApiserver(),
   ]);
   const path = `${await writeCommands(directory, api)}:${process.env['PATH'] ?? ''}`;
-  const env = { PATH: path, ...(api && { KUBECONFIG: api.kubeconfig }) };
+  // ~/.kube/kuberc could make kubectl ask before each deletion.
+  const env = { PATH: path, KUBERC: 'off', ...(api && { KUBECONFIG: api.kubeconfig }) };
   const shell = new Shell({ cwd: directory, env, signal });
   const parts = { etcd, shell, directory };
   const stage = await (api === null ? ReviewsStage.start(parts) : KubernetesStage.start({ ...parts, api }));

@@ -44,7 +44,16 @@ story_fail() {
   exit 1
 }
 
-story_ask() { "${kubectl[@]}" "$@"; }
+# story_ask VERB ARGUMENT...: runs kubectl, with flags that override the defaults in ~/.kube/kuberc.
+story_ask() {
+  case "$1" in
+    apply) set -- "$@" --server-side=false --force-conflicts=false ;;
+    delete) if story_has_interactive_flag; then set -- "$@" --interactive=false; fi ;;
+  esac
+  "${kubectl[@]}" "$@"
+}
+
+story_has_interactive_flag() { "${kubectl[@]}" delete --interactive=false --help >/dev/null 2>&1; }
 
 # story_quote ARGUMENT...: prints each argument after a space, quoted if a shell would interpret it.
 story_quote() {
@@ -291,7 +300,8 @@ story_delete_follower() {
   read -r follower _ < <(story_get_followers; echo)
   uid="$(story_get_uid "$follower")"
   story_announce 'A follower can be deleted'
-  story_run delete pod -n "$story_namespace" "$follower"
+  # kubectl might mistake the new pod for the old one, and wait forever.
+  story_run delete pod -n "$story_namespace" "$follower" --wait=false
   story_wait_until_back "$follower" "$uid"
 }
 

@@ -59,6 +59,20 @@ export class Kubectl implements Kubernetes {
     }
   }
 
+  /**
+   * Runs `kubectl delete` without the prompt that ~/.kube/kuberc can turn on. KUBERC=off would also drop that file's
+   * allowlist of credential plugins.
+   */
+  async delete(args: readonly string[], body?: object): Promise<void> {
+    try {
+      await this.run(['delete', ...args, '--interactive=false'], body);
+    } catch (error) {
+      if (!(error instanceof ProcessError && error.message.includes('unknown flag: --interactive'))) throw error;
+      // This kubectl has sent no request, and is too old to read a kuberc.
+      await this.run(['delete', ...args], body);
+    }
+  }
+
   async #get<T>(...args: readonly string[]): Promise<T> {
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the API server has validated its own kinds
     return JSON.parse((await this.run(['get', ...args, '-o', 'json'])) || 'null') as T;
@@ -138,10 +152,8 @@ export class Kubectl implements Kubernetes {
   /** For requests that kubectl has no command for. */
   async sendToPod(verb: 'replace' | 'delete', path: string, body: object): Promise<void> {
     const prefix = await (this.#rawPrefix ??= this.#findRawPrefix());
-    await this.run(
-      [verb, '--raw', `${prefix}/api/v1/namespaces/${this.#context.namespace}/pods/${path}`, '-f', '-'],
-      body,
-    );
+    const args = ['--raw', `${prefix}/api/v1/namespaces/${this.#context.namespace}/pods/${path}`, '-f', '-'];
+    await (verb === 'delete' ? this.delete(args, body) : this.run([verb, ...args], body));
   }
 
   /**

@@ -161,7 +161,7 @@ export class Pods {
 
   /** Errors are ignored, because a temporary pod exits by itself once it is no longer used. */
   async #deleteScratchPods(...selection: readonly string[]): Promise<void> {
-    await this.#kubectl.run(['delete', 'pod', ...selection, '--wait=false']).catch(() => undefined);
+    await this.#kubectl.delete(['pod', ...selection, '--wait=false']).catch(() => undefined);
   }
 
   async #startWorker(member: Member, worker: Container, work: string): Promise<Shell> {

@@ -42,6 +42,8 @@ async function pin(program: string, words: readonly string[]): Promise<void> {
   defer(() => rmSync(directory, { recursive: true }));
   process.env['KUBECONFIG'] = join(directory, 'config');
   writeFileSync(process.env['KUBECONFIG'], kubeconfig);
+  // ~/.kube/kuberc could make commands ask for confirmation, which nobody would give.
+  process.env['KUBERC'] = 'off';
   for (const name of Object.keys(process.env)) {
     if (name === 'KUBECTL' || name.startsWith('HELM_KUBE')) delete process.env[name];
   }

@@ -238,7 +238,7 @@ export class KubeApiserver {
       requireBinary('kubectl', this.binaries),
       [`--kubeconfig=${this.kubeconfig}`, ...args],
       // kubectl writes its discovery cache below HOME.
-      { reject: false, input, env: { HOME: this.#parts.directory.path, ...NO_COLLECTION } },
+      { reject: false, input, env: { HOME: this.#parts.directory.path, KUBERC: 'off', ...NO_COLLECTION } },
     );
     return { exitCode: result.exitCode ?? 1, stdout: result.stdout, stderr: result.stderr };
   }

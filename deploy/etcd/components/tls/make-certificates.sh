@@ -74,8 +74,9 @@ say "certificates are in $PWD, valid for $days days"
 
 "${kubectl[@]}" get namespace "$namespace" >/dev/null 2>&1 ||
   "${kubectl[@]}" create namespace "$namespace" --save-config
+# ~/.kube/kuberc can turn on server-side apply, which refuses to overwrite a Secret that another tool has written.
 for name in peer server client; do
   "${kubectl[@]}" create secret generic "etcd-$name-tls" -n "$namespace" --type=kubernetes.io/tls \
     --from-file=ca.crt --from-file=tls.crt="etcd-$name.crt" --from-file=tls.key="etcd-$name.key" \
-    --dry-run=client -o yaml | "${kubectl[@]}" apply -f -
+    --dry-run=client -o yaml | "${kubectl[@]}" apply -f - --server-side=false --force-conflicts=false
 done
