@@ -13,6 +13,7 @@ on:
       - deploy/**
       - docs/releases.md
       - docs/repair.md
+      - docs/replace-member.md
       - docs/tutorial.md
       - package-lock.json
       - scripts/e2e-cluster.sh
@@ -93,7 +94,7 @@ jobs:
           - name: judge
             cluster: judge
           - name: repairs 1
-            repairs: interrupted earlier volumes credentials terminating silent split pull passwordless deleted
+            repairs: interrupted earlier volumes credentials terminating declined silent split pull passwordless deleted
           - name: repairs 2
             repairs: crashing unannounced stale killed previous latest hook guessed tools quota recovery
           - name: repairs 3

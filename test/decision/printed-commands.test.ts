@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
 import { getClusterView } from '../../src/decision/decide.ts';
 import { formatEtcdctl } from '../../src/decision/messages/etcdctl.ts';
-import { REPAIR_ANCHORS } from '../../src/decision/messages/repair-page.ts';
+import { REPAIR_ANCHORS, REPLACEMENT_ANCHORS } from '../../src/decision/messages/repair-page.ts';
 import { buildReplaceAdvice } from '../../src/decision/messages/replace-member.ts';
 import type { Guard } from '../../src/decision/situation.ts';
 import { guardSpec } from '../../src/kubernetes/guards/guard-resource-schema.ts';
@@ -16,7 +16,7 @@ import { buildCluster } from './described-cluster.ts';
 import { parse } from './dsl.ts';
 
 const SPEC = guardSpec.parse({ selector: { matchLabels: { app: 'etcd' } } });
-const LINK = ['replace it: see docs/repair.md#replace-a-member-and-its-volume'];
+const LINK = ['replace it: see docs/replace-member.md'];
 
 const TLS = {
   ETCD_LISTEN_CLIENT_URLS: 'https://0.0.0.0:2379',
@@ -289,11 +289,14 @@ describe('the printed command that replaces a member', () => {
   });
 });
 
-test('each repair that messages name is a section of docs/repair.md', () => {
-  const page = readFileSync(new URL('../../docs/repair.md', import.meta.url), 'utf8');
+test.each([
+  ['docs/repair.md', REPAIR_ANCHORS],
+  ['docs/replace-member.md', REPLACEMENT_ANCHORS],
+])('%s has each section that messages name', (path, named) => {
+  const page = readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
   const anchors = page
     .match(/(?<=^##+ ).+/gm)
     ?.map((title) => title.toLowerCase().replaceAll("'", '').replaceAll(' ', '-'));
   const kept = page.match(/(?<=<a id=")[^"]+/g);
-  expect([anchors, kept].flat()).toEqual(expect.arrayContaining([...REPAIR_ANCHORS]));
+  expect([anchors, kept].flat()).toEqual(expect.arrayContaining([...named]));
 });

@@ -1,13 +1,14 @@
-// The suites in test/cluster run the blocks of docs/repair.md on a whole cluster. These tests need no cluster.
+// The suites in test/cluster run the blocks of the repair pages on a whole cluster. These tests need no cluster.
 import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { REPAIR_PAGES } from '../cluster/driver/terminal.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
-const BLOCKS = [...readPage('docs/repair.md').matchAll(/^( *)```(?:sh )?(\w*)\n(.+?)\n\1```$/gms)]
-  .map(([, , name, commands = '']) => ({ name, commands }))
+const BLOCKS = REPAIR_PAGES.flatMap((page) => [...readPage(page).matchAll(/^( *)```(?:sh )?(\w*)\n(.+?)\n\1```$/gms)])
+  .map(([, , name, commands = '']) => ({ name, commands: commands.trimStart() }))
   .filter(({ name }) => name !== 'text');
 
-test('each block of the page is run on a cluster', () => {
+test('each block of the pages is run on a cluster', () => {
   const scenarios = readdirSync(new URL('../cluster/repairs/scenarios', import.meta.url));
   const files = [
     ...scenarios.map((name) => `test/cluster/repairs/scenarios/${name}`),
@@ -17,7 +18,7 @@ test('each block of the page is run on a cluster', () => {
     'test/e2e/chart-after-repair.test.ts',
   ];
   const run = files.flatMap(
-    (file) => readPage(file).match(/(?<=\b(follow|repeat|watch|readCommands)\(')[a-z]+/g) ?? [],
+    (file) => readPage(file).match(/(?<=\b(follow|repeat|watch|readRepairCommands)\(')[a-z]+/g) ?? [],
   );
   expect(new Set(BLOCKS.map(({ name }) => name))).toEqual(new Set(run));
 });
@@ -27,8 +28,8 @@ test('blocks with the same name have the same commands, because the tests run on
 });
 
 test('each section that changes the StatefulSet links to what to change in the chart', () => {
-  const changesStatefulSet = /kubectl (patch|scale|set env) statefulset|#resume-rolling-updates\)/;
-  const sections = ['docs/repair.md', 'docs/restore.md', 'docs/operating.md', 'deploy/etcd/README.md']
+  const changesStatefulSet = /kubectl (patch|scale|set env) statefulset|#resume-rolling-updates\)[,.]/;
+  const sections = [...REPAIR_PAGES, 'docs/restore.md', 'docs/operating.md', 'deploy/etcd/README.md']
     .flatMap((page) => readPage(page).split(/^#+ /m))
     .filter((section) => changesStatefulSet.test(section));
   expect(sections).not.toEqual([]);
@@ -37,14 +38,14 @@ test('each section that changes the StatefulSet links to what to change in the c
 });
 
 test.each([
-  ['EtcdGuardNoDisruptionAllowed', 'replace-a-member-and-its-volume'],
-  ['EtcdGuardNoLeader', 'nodes-are-lost'],
-  ['EtcdGuardUnverifiable', 'nodes-are-lost'],
-  ['EtcdGuardEtcdCallsTimeOut', 'nodes-are-lost'],
-  ['EtcdGuardDenialsStorm', 'replace-a-member-and-its-volume'],
-])('the runbook %s leads from a lost node to #%s', (alert, anchor) => {
+  ['EtcdGuardNoDisruptionAllowed', 'replace-member.md'],
+  ['EtcdGuardNoLeader', 'repair.md#nodes-are-lost'],
+  ['EtcdGuardUnverifiable', 'repair.md#nodes-are-lost'],
+  ['EtcdGuardEtcdCallsTimeOut', 'repair.md#nodes-are-lost'],
+  ['EtcdGuardDenialsStorm', 'replace-member.md'],
+])('the runbook %s leads from a lost node to %s', (alert, link) => {
   const entries = readPage(`docs/runbooks/${alert}.md`).split(/^(?: *- |\| )|\n\n/m);
-  expect(entries.filter((entry) => /\bnodes?\b/i.test(entry)).join('')).toContain(`(../repair.md#${anchor})`);
+  expect(entries.filter((entry) => /\bnodes?\b/i.test(entry)).join('')).toContain(`(../${link})`);
 });
 
 test('the blocks are plain commands, and override the protection of a PVC only once its volume is retained', () => {

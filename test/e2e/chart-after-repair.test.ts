@@ -9,7 +9,7 @@ import { REPLACEMENT_STEPS } from '../../src/cli/explain/replacement.ts';
 import { Kubectl } from '../../src/restore/io/kubectl.ts';
 import { LOCK_ANNOTATION } from '../../src/restore/plan/record.ts';
 import { formatRecovery } from '../../src/restore/plan/recovery-steps.ts';
-import { fillIn, findPrintedBlocks, readBlock } from '../cluster/driver/terminal.ts';
+import { fillIn, findPrintedBlocks, readRepairCommands } from '../cluster/driver/terminal.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
@@ -72,9 +72,9 @@ class Release {
     await paste(fillIn(commands, { NS: this.namespace, NAME: 'etcd', CONTAINER: 'etcd', FILE: 'statefulset.yaml' }));
   }
 
-  /** Runs blocks of docs/repair.md, except for their commands that need running pods or an EtcdGuard. */
+  /** Runs blocks of the repair pages, except for their commands that need running pods or an EtcdGuard. */
   async follow(...blocks: readonly string[]): Promise<void> {
-    const commands = blocks.flatMap((block) => readBlock('docs/repair.md', block).commands.split('&&\n'));
+    const commands = blocks.flatMap((block) => readRepairCommands(block).split('&&\n'));
     await this.paste(commands.filter((command) => !/rollout status|patch etcdguard/.test(command)).join('&&\n'));
   }
 
@@ -280,8 +280,8 @@ test('Helm 4 changes a repaired field with --force-conflicts, and needs that fla
 });
 
 test.each([
-  ['"Replace a member"', readBlock('docs/repair.md', 'prepare').commands],
-  ['"Grow back"', readBlock('docs/repair.md', 'grow').commands],
+  ['"Replace a member"', readRepairCommands('prepare')],
+  ['"Grow back"', readRepairCommands('grow')],
   ['explain', listExplainedCommands()],
 ])('the commands of %s give a sidecar no variable of etcd', async (_, commands) => {
   const release = await Release.install(4);

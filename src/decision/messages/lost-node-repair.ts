@@ -4,7 +4,7 @@ import type { Cause } from '../cause.ts';
 import { getQuorumSize, type ClusterView } from '../cluster-view.ts';
 import { findNewerData } from '../last-copy.ts';
 import type { Evidence, PodFacts, TargetFacts } from '../situation.ts';
-import { formatRepairLink, RESTORE_ADVICE } from './repair-page.ts';
+import { formatRepairLink, formatReplacementLink, RESTORE_ADVICE } from './repair-page.ts';
 import { describeVolumesOfAnotherCluster } from './several-clusters.ts';
 
 // A review reads no Node but that of its target, and nobody can tell a lost node from one that reboots. So the repairs
@@ -51,7 +51,7 @@ export function findLostNodeRepair(evidence: NodeEvidence, view: ClusterView | n
 
 function buildReplacementStep(pods: readonly string[]): Advice {
   const members = pods.length === 1 ? 'that member, which deletes its data' : 'those members, which deletes their data';
-  return [`${formatCondition(pods)}, replace ${members}: see ${formatRepairLink('replace-a-member-and-its-volume')}`];
+  return [`${formatCondition(pods)}, replace ${members}: see ${formatReplacementLink()}`];
 }
 
 function formatCondition(pods: readonly string[]): string {

@@ -7,9 +7,6 @@ export const REPAIR_ANCHORS = [
   'a-survivor-has-the-data',
   'only-a-snapshot-has-the-data',
   'nodes-are-lost',
-  'replace-a-member-and-its-volume',
-  'bitnamis-image',
-  'resume-rolling-updates',
   'update-the-chart-or-the-manifests',
   'a-member-has-founded-its-own-cluster',
   'pods-are-missing',
@@ -21,6 +18,14 @@ export const REPAIR_ANCHORS = [
 /** Returns a link to a section of docs/repair.md, such as `docs/repair.md#the-quorum-is-lost`. */
 export function formatRepairLink(repair: (typeof REPAIR_ANCHORS)[number]): string {
   return `docs/repair.md#${repair}`;
+}
+
+/** The anchors of the sections of docs/replace-member.md. */
+export const REPLACEMENT_ANCHORS = ['bitnamis-image', 'resume-rolling-updates'] as const;
+
+/** Returns a link to docs/replace-member.md, or to one of its sections. */
+export function formatReplacementLink(section?: (typeof REPLACEMENT_ANCHORS)[number]): string {
+  return section === undefined ? 'docs/replace-member.md' : `docs/replace-member.md#${section}`;
 }
 
 /**

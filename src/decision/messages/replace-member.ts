@@ -5,7 +5,7 @@ import type { MemberSetup, TemplateUpdate } from '../member-setup.ts';
 import type { Evidence, Guard, PodFacts } from '../situation.ts';
 import { formatEtcdctl } from './etcdctl.ts';
 import { formatGuardCommand } from './guard-command.ts';
-import { formatRepairLink } from './repair-page.ts';
+import { formatRepairLink, formatReplacementLink } from './repair-page.ts';
 
 interface ReplaceContext {
   readonly situation: Pick<Evidence, 'guards' | 'pods'>;
@@ -40,12 +40,12 @@ export function buildReplaceAdvice(text: string, member: MemberView | undefined,
 export function pointToReplacement(names: readonly string[], { pods }: Pick<Evidence, 'pods'>): string {
   const owner = pods.find(({ name }) => names.includes(name))?.setup?.customOwner;
   return owner === undefined
-    ? `see ${formatRepairLink('replace-a-member-and-its-volume')}`
+    ? `see ${formatReplacementLink()}`
     : `leave that to the operator of ${owner.kind} ${owner.name}, whose manual says how`;
 }
 
 function formatCaveats({ needsMemberAdd, needsStateVariable }: ReplacementPlan): string {
-  const strategy = `this sets updateStrategy to OnDelete; to set it back, see ${formatRepairLink('resume-rolling-updates')}`;
+  const strategy = `this sets updateStrategy to OnDelete; to set it back, see ${formatReplacementLink('resume-rolling-updates')}`;
   const chart = `then see ${formatRepairLink('update-the-chart-or-the-manifests')}`;
   const haste = "don't split the line, or the image adds the member again on the old volume";
   const caveats = [...(needsMemberAdd ? [] : [haste]), ...(needsStateVariable ? [strategy, chart] : [])];

@@ -1,5 +1,5 @@
 /* Tells the user how to get a running pod for each member, which a restore needs. Commands are printed, never run. */
-import { formatRepairLink } from '../../decision/messages/repair-page.ts';
+import { formatRepairLink, formatReplacementLink } from '../../decision/messages/repair-page.ts';
 import { truncateLine } from '../../text/sanitize.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import type { Cause, LostNode, Unreachable } from './unreachable.ts';
@@ -34,7 +34,7 @@ export interface Recovery {
 }
 
 const OUT_OF_SERVICE_TAINT = 'node.kubernetes.io/out-of-service=nodeshutdown:NoExecute';
-const REPLACE_MEMBER = formatRepairLink('replace-a-member-and-its-volume');
+const REPLACE_MEMBER = formatReplacementLink();
 const PARALLEL_EFFECT = `permanently change podManagementPolicy to Parallel, so that all pods are created at once. That recreates the
      StatefulSet, and keeps its pods and PVCs`;
 const PARALLEL_PATCH = '{"metadata":{"uid":null,"resourceVersion":null},"spec":{"podManagementPolicy":"Parallel"}}';

@@ -36,7 +36,7 @@ function formatBullets(steps: readonly string[]): string {
 function addLinks(text: string): string {
   return text
     .replaceAll(/docs\/(([\w-]+\.md)[#\w-]*)/g, '[$2]($1)')
-    .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](repair.md#replace-a-member-and-its-volume)')
+    .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](replace-member.md)')
     .replaceAll(
       /see ([A-Z]\w+)/g,
       (_, reason: string) => `see ${linkTo(reason, reason in DENIALS ? 'refused.md' : 'reasons.md')}`,
@@ -154,9 +154,9 @@ test('docs/auto-protect.md lists the reasons why an etcd cluster is not protecte
   expect(await readPart('auto-protect.md', /(?<=-->\n\n).+/, made)).toBe(made);
 });
 
-test('docs/repair.md replaces a member by the same commands, in the same order', async () => {
+test('docs/replace-member.md replaces a member by the same commands, in the same order', async () => {
   const commands = /handoff|member remove|patch statefulset|set env|delete pvc|delete pod|member add/g;
-  const [block = ''] = /```sh node.+?```sh add\n[^`]+/s.exec(await read('repair.md')) ?? [];
+  const [block = ''] = /```sh node.+?```sh add\n[^`]+/s.exec(await read('replace-member.md')) ?? [];
   // The block `hold` is a variant of the one before it.
   const found = block.replace(/```sh hold.+?```/s, '').match(commands);
   expect(found).toHaveLength(9);
@@ -164,21 +164,22 @@ test('docs/repair.md replaces a member by the same commands, in the same order',
 });
 
 test.each([
-  ['POD has to wait', 'replace-a-member-and-its-volume'],
-  ["… MEMBER doesn't answer", 'replace-a-member-and-its-volume'],
-  ['… MEMBER has no pod', 'replace-a-member-and-its-volume'],
-  ['etcd cluster NAME has no leader', 'nodes-are-lost'],
-  ['… Its node NODE is not Ready', 'nodes-are-lost'],
-  ["etcd-guard can't reach etcd cluster NAME", 'nodes-are-lost'],
-])('docs/refused.md leads from "%s", which a lost node causes, to #%s', async (heading, anchor) => {
+  ['POD has to wait', 'replace-member.md'],
+  ["… MEMBER doesn't answer", 'replace-member.md'],
+  ['… MEMBER has no pod', 'replace-member.md'],
+  ['etcd cluster NAME has no leader', 'repair.md#nodes-are-lost'],
+  ['… Its node NODE is not Ready', 'repair.md#nodes-are-lost'],
+  ["etcd-guard can't reach etcd cluster NAME", 'repair.md#nodes-are-lost'],
+])('docs/refused.md leads from "%s", which a lost node causes, to %s', async (heading, link) => {
   const section = (await read('refused.md')).split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`));
-  expect(section).toContain(`(repair.md#${anchor})`);
+  expect(section).toContain(`(${link})`);
 });
 
 // Kubernetes deletes the pods of a deleted Node by itself, and the StatefulSet may not have recreated them yet.
 test('the steps that replace a member tolerate a pod that is already gone', async () => {
-  const [section = ''] = /```sh node.+?\n## /s.exec(await read('repair.md')) ?? [];
-  for (const steps of [section, REPLACEMENT_STEPS.join('\n')]) {
+  const sections = (await read('replace-member.md')).match(/```sh node.+?\n##/gs) ?? [];
+  expect(sections).toHaveLength(2);
+  for (const steps of [...sections, REPLACEMENT_STEPS.join('\n')]) {
     const deletions = steps.match(/kubectl delete pod [^`&\n]+/g);
     expect.soft(deletions?.filter((command) => !command.includes('--ignore-not-found'))).toEqual([]);
   }

@@ -25,6 +25,15 @@ export function readBlock(page: string, name: string): Block {
   return { commands, shownOutput: shown.map(({ text }) => text).join('\n') };
 }
 
+export const REPAIR_PAGES = ['docs/replace-member.md', 'docs/repair.md'];
+
+/** Returns the commands of a block, from the first page about repairs that has it. */
+export function readRepairCommands(name: string): string {
+  const page = REPAIR_PAGES.find((path) => readPage(path).includes(`\`\`\`sh ${name}\n`));
+  assert.ok(page, `none of ${REPAIR_PAGES.join(', ')} has a block ${name}`);
+  return readBlock(page, name).commands;
+}
+
 /** Replaces the placeholders, which are words in capitals. */
 export function fillIn(commands: string, values: Readonly<Record<string, string>>): string {
   return commands.replaceAll(/\b[A-Z]+\b/g, (word) => values[word] ?? word);

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { addToPath, quote } from '../driver/context.ts';
 import { run } from '../driver/programs.ts';
 import { getScope } from '../driver/scope.ts';
-import { fillIn, readBlock, Terminal } from '../driver/terminal.ts';
+import { fillIn, readRepairCommands, Terminal } from '../driver/terminal.ts';
 
 /** Each takes 10 s, and the API server drops its idle connections after 90 s. */
 const MAX_TRIES = 10;
@@ -14,7 +14,7 @@ export async function installCommand(): Promise<void> {
   addToPath('etcd-guard', `exec ${quote(process.execPath)} ${quote(join(build, 'main.js'))} "$@"`);
 }
 
-/** The terminal of somebody who follows docs/repair.md after losing nodes, and answers the restore's question with yes. */
+/** The terminal of somebody who repairs etcd after losing nodes, and answers the restore's question with yes. */
 export class RepairTerminal extends Terminal {
   readonly #namespace: string;
   readonly #afterCommand: (() => Promise<void>) | undefined;
@@ -37,7 +37,7 @@ export class RepairTerminal extends Terminal {
 
   /** Pastes the block of the page that has this name. */
   follow(block: string, values: Readonly<Record<string, string>> = {}): Promise<string> {
-    const { commands } = readBlock('docs/repair.md', block);
+    const commands = readRepairCommands(block);
     return this.paste(fillIn(commands, { NS: this.#namespace, NAME: 'etcd', CONTAINER: 'etcd', ...values }));
   }
 

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { ROOT, run } from '../driver/programs.ts';
 import { getScope } from '../driver/scope.ts';
+import { readRepairCommands } from '../driver/terminal.ts';
 import type { RepairedEtcd } from './etcd.ts';
 import { writeKeys } from './keys.ts';
 import { apply, findEtcdImage, isGuard, isStatefulSet, readManifests, render } from './manifests.ts';
-import { readCommands } from './page.ts';
 import { settle } from './protection.ts';
 import { applyVariant, type Variant } from './variant.ts';
 
@@ -17,7 +17,7 @@ export async function install(etcd: RepairedEtcd, variant: Variant = {}): Promis
 }
 
 export async function installWithTls(etcd: RepairedEtcd, variant: Variant = {}): Promise<void> {
-  etcd.etcdctlFlags.push(...readCommands('tls').split(' '));
+  etcd.etcdctlFlags.push(...readRepairCommands('tls').split(' '));
   await makeCertificates(etcd, 'authority');
   await installKustomization(etcd, 'deploy/overlays/etcd/tls', variant);
 }

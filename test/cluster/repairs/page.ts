@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { addToPath, quote } from '../driver/context.ts';
 import type { Outcome } from '../driver/programs.ts';
-import { fillIn, readBlock, type Terminal } from '../driver/terminal.ts';
+import { fillIn, readRepairCommands, type Terminal } from '../driver/terminal.ts';
 import { pause } from '../driver/wait.ts';
 import type { RepairedEtcd } from './etcd.ts';
 import { retry } from './retry.ts';
@@ -16,8 +16,6 @@ interface FollowOptions {
   readonly edit?: (commands: string) => string;
 }
 
-export const readCommands = (block: string): string => readBlock('docs/repair.md', block).commands;
-
 /** Puts the page's `etcd-guard restore NAME -n NS` in the PATH, as the script that builds and runs it. */
 export function installCommand(checkout: string): void {
   const script = `[ "$1 $3" = 'restore -n' ] || { echo "an unknown command: etcd-guard $*" >&2; exit 2; }
@@ -27,7 +25,7 @@ exec ${quote(join(checkout, 'scripts/restore.sh'))} "$namespace" "$name" "$@"`;
   addToPath('etcd-guard', script);
 }
 
-/** Somebody who follows docs/repair.md. */
+/** Somebody who follows docs/repair.md or docs/replace-member.md. */
 export class Page {
   readonly #etcd: RepairedEtcd;
   readonly #terminal: Terminal;
@@ -40,7 +38,7 @@ export class Page {
   /** Pastes the block that has this name, with its words in capitals replaced. Returns standard output. */
   async follow(block: string, words: Words = {}, options: FollowOptions = {}): Promise<string> {
     const { exitCode, output, stdout } = await this.#attempt(block, words, options);
-    assert.ok(exitCode === 0, `the block ${block} of docs/repair.md ended with ${exitCode}:\n${output}`);
+    assert.ok(exitCode === 0, `the block ${block} ended with ${exitCode}:\n${output}`);
     return stdout;
   }
 
@@ -71,7 +69,7 @@ export class Page {
   #attempt(block: string, words: Words, { input = '', edit }: FollowOptions = {}): Promise<Outcome> {
     const { namespace, name, etcdctlFlags } = this.#etcd;
     const etcdctl = ['etcdctl', ...etcdctlFlags.map(quote)].join(' ');
-    const filledIn = fillIn(readCommands(block), { NS: namespace, NAME: name, CONTAINER: 'etcd', ...words });
+    const filledIn = fillIn(readRepairCommands(block), { NS: namespace, NAME: name, CONTAINER: 'etcd', ...words });
     const commands = filledIn.replaceAll('etcdctl', () => etcdctl);
     return this.#terminal.attempt(edit?.(commands) ?? commands, { input });
   }

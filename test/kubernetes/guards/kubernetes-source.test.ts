@@ -1136,7 +1136,7 @@ describe('the advice of a denial', () => {
     );
   });
 
-  const DELETE = 'kubectl delete pod etcd-0 -n default';
+  const DELETE = 'kubectl delete pod etcd-0 --wait=false -n default';
   const PATCH = `kubectl patch statefulset etcd -p '{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}' -n default`;
 
   test.each([

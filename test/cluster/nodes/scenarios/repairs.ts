@@ -136,8 +136,10 @@ async function replaceLostMember(stage: Stage): Promise<void> {
   const [node = ''] = await loseNodes(stage, ['etcd-1'], 'kill');
   await nodes.scheduleOnlyOn(nodes.all);
   const listing = await terminal.follow('show');
-  assert.match(listing, /#replace-a-member-and-its-volume/);
+  assert.match(listing, /replace-member\.md/);
   assert.deepEqual(findPrintedBlocks(listing), [], 'the listing prints commands although etcd has a quorum');
+  await terminal.follow('backup', { VIA: 'etcd-0', FILE: 'backup.db' });
+  assert.deepEqual(terminal.listFiles(), ['backup.db']);
   await replaceSlowly(stage, 'etcd-1');
 
   // The taint comes last, to show that local volumes don't need it.

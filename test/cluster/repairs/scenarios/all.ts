@@ -3,7 +3,7 @@ import { colleague, context, crashing, deleted, silent } from './disturbances.ts
 import { digests, pull, tools } from './images.ts';
 import { earlier, interrupted, latest, previous } from './interruptions.ts';
 import { ordered, wal } from './layouts.ts';
-import { credentials, members, missing, terminating } from './maintenance.ts';
+import { credentials, declined, members, missing, terminating } from './maintenance.ts';
 import { killed, snapshot, stale, volumes } from './outages.ts';
 import { passwordless, quota, replaced, split } from './refusals.ts';
 import { guessed, hook, recovery, unannounced } from './scripts.ts';
@@ -17,6 +17,7 @@ export const SCENARIOS: readonly Scenario[] = [
   latest,
   unannounced,
   members,
+  declined,
   volumes,
   stale,
   wal,

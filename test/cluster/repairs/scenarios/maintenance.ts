@@ -115,6 +115,34 @@ export const terminating: Scenario = {
   },
 };
 
+/** Makes each deletion ask, as a kuberc can, and gives it the next of these answers. */
+function answerPrompts(commands: string, answers: string): string {
+  const remaining = answers.split(' ');
+  return commands.replaceAll('kubectl delete', () => `echo ${remaining.shift()} | kubectl delete --interactive`);
+}
+
+export const declined: Scenario = {
+  name: 'declined',
+  summary: "kubectl's prompts are declined while a member is replaced",
+  keeps: ['first'],
+  async run(site) {
+    const { etcd, page } = site;
+    const words = { VIA, POD: 'etcd-2', PVC: 'data-etcd-2', URL: etcd.getPeerUrl('etcd-2') };
+    await install(etcd);
+    await transferLeadership(etcd, VIA);
+    await page.follow('prepare');
+    for (const answers of ['n n n', 'n y n', 'y y y', 'y n y', 'y y n', 'y y y']) {
+      const { id } = findMemberRow(await page.follow('list', { VIA }), 'etcd-2');
+      await page.repeat('remove', { VIA, ID: id });
+      await page.follow('add', words, { edit: (commands) => answerPrompts(commands, answers) });
+      // Long enough for the container to start again, on whichever volume it has.
+      await pause(20_000);
+      await etcd.etcdctl(VIA, ['put', 'answers', answers]);
+    }
+    await resumeUpdates(site);
+  },
+};
+
 /** There is no terminal to type the passwords on. */
 function avoidPrompts(commands: string): string {
   return commands.replace('root user passwd', 'root:first user passwd --interactive=false');

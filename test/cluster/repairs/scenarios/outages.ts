@@ -147,7 +147,7 @@ export const volumes: Scenario = {
       'etcd-0',
       '--yes',
     ]);
-    assert.match(lost, /#replace-a-member-and-its-volume/);
+    assert.match(lost, /replace-member\.md/);
 
     // Somebody replaces the volume without removing the member.
     await etcd.breakGlass('pvc', 'data-etcd-2');
