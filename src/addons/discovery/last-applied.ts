@@ -1,4 +1,4 @@
-import { asRecord, toList, toRecord, toText, type Json, parseJson } from '../../text/json.ts';
+import { asRecord, getField, toList, toRecord, toText, type Json, parseJson } from '../../text/json.ts';
 import type { AnyObject } from '../../objects/metadata.ts';
 
 /** The annotation in which kubectl stores the last applied configuration. */
@@ -7,6 +7,15 @@ const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 /** Returns the object's last applied configuration, or an empty object if it has none. */
 export function getLastApplied(live: AnyObject | null): Json {
   return parseJsonAnnotation(live, LAST_APPLIED);
+}
+
+/** True if `kubectl apply --server-side`, which a kuberc can make the default, has set this label or annotation. */
+export function isAppliedServerSide(live: AnyObject | null, field: 'labels' | 'annotations', key: string): boolean {
+  const entry = live?.metadata?.managedFields?.find(
+    ({ manager, operation, subresource }) => manager === 'kubectl' && operation === 'Apply' && !subresource,
+  );
+  const owned = toRecord(getField(getField(entry?.fieldsV1, 'f:metadata'), `f:${field}`));
+  return key !== LAST_APPLIED && Object.hasOwn(owned, `f:${key}`);
 }
 
 /** Parses an annotation as a JSON object. Returns an empty object if it is absent or invalid. */

@@ -1,5 +1,5 @@
 import type { Json } from '../../../text/json.ts';
-import { getLastApplied } from '../last-applied.ts';
+import { getLastApplied, isAppliedServerSide } from '../last-applied.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
 import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
 import { parseNamespace, type Namespace } from '../../../objects/kinds.ts';
@@ -48,7 +48,9 @@ export function buildNamespace(name: string, labels: Json, live: Namespace | nul
   const applied = parseNamespace(getLastApplied(live)).metadata;
   const keepApplied = (field: 'labels' | 'annotations'): Readonly<Record<string, string>> => {
     const current = Object.entries(live?.metadata?.[field] ?? {});
-    return Object.fromEntries(current.filter(([key]) => Object.hasOwn(applied?.[field] ?? {}, key)));
+    return Object.fromEntries(
+      current.filter(([key]) => Object.hasOwn(applied?.[field] ?? {}, key) || isAppliedServerSide(live, field, key)),
+    );
   };
   const annotations = keepApplied('annotations');
   return {
