@@ -71,6 +71,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/injection.test.ts': CONTROLLERS,
   'test/e2e/installation.test.ts': [...CONTROLLERS, 'current kubectl', 'helm', 'history'],
   'test/e2e/kubeconfig-overrides.test.ts': KUBERNETES,
+  'test/e2e/kuberc.test.ts': [...CONTROLLERS, 'oldest kubernetes', 'openssl'],
   'test/e2e/kubernetes-api.test.ts': KUBERNETES,
   'test/e2e/intermediate-ca.test.ts': [...CONTROLLERS, 'helm', 'prometheus'],
   'test/e2e/last-copy.test.ts': CONTROLLERS,

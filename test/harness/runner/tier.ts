@@ -47,6 +47,8 @@ const NIGHTLY_FILES = new Set(
     'e2e/without-replicas',
     // It takes minutes, and runs no etcd-guard.
     'e2e/chart-after-repair',
+    // It varies kubectl's preferences and version, and runs no webhook.
+    'e2e/kuberc',
   ].map((name) => `test/${name}.test.ts`),
 );
 
