@@ -1,5 +1,7 @@
 #!/usr/bin/env node
+import { setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net';
 import { createInterface } from 'node:readline';
+import { isatty } from 'node:tty';
 import packageJson from '../package.json' with { type: 'json' };
 import type { Streams, Terminal } from './cli/streams.ts';
 import { parseConfig, type Config, type ConfigOf } from './cli/options.ts';
@@ -16,6 +18,11 @@ const EXIT_USAGE = 2;
 const EXIT_INTERNAL = { serveOrRestore: 1, other: 3 };
 /** V8's default of 10 frames can end inside a library, before the first function of ours. */
 const STACK_FRAMES = 30;
+/**
+ * How long a connection may take before Node gives it up and tries the host's next address. Node's default is shorter
+ * than the round trip of a slow link, and the next address may be an IPv6 address without a route.
+ */
+const CONNECTION_ATTEMPT_MS = 1_000;
 /** The exit codes that shells report for a process killed by a signal. */
 const EXIT_BY_SIGNAL = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 
@@ -119,6 +126,7 @@ function createProcessStreams({ command }: Config): Streams {
     out: (text) => void process.stdout.write(stripControlCharacters(text)),
     err: writeStderr,
     hasBackpressure: () => process.stdout.writableNeedDrain,
+    isTerminal: { stdin: isatty(0), stderr: isatty(2) },
     terminal: process.stdout.isTTY && process.env['TERM'] !== 'dumb' ? createTerminal() : null,
     ask: isRestore || (process.stdin.isTTY && process.stderr.isTTY) ? (question) => ask(question, stop) : null,
     stop: stop.signal,
@@ -166,6 +174,7 @@ function reportFailure(error: unknown, { command }: Config): number {
 }
 
 Error.stackTraceLimit = STACK_FRAMES;
+setDefaultAutoSelectFamilyAttemptTimeout(CONNECTION_ATTEMPT_MS);
 const config = parseConfig(process.argv.slice(2));
 handleBrokenPipe(config);
 // Node's own report would print the error's properties, which may hold credentials.

@@ -13,6 +13,8 @@ export interface CommandContext {
    */
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly addOns: readonly LazyHooks<CommandHooks>[];
+  /** Set in Tab completion, where a credential plugin must neither print nor prompt. */
+  readonly isCompleting?: true;
 }
 
 /** The hooks through which commands call add-ons. */

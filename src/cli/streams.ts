@@ -7,6 +7,8 @@ export interface Streams {
   readonly err: (text: string) => void;
   /** True if stdout is not being read. Further writes are buffered in memory. */
   readonly hasBackpressure: () => boolean;
+  /** Whether a credential plugin can use these streams for its prompts. */
+  readonly isTerminal: { readonly stdin: boolean; readonly stderr: boolean };
   /** Null if stdout is not a terminal. */
   readonly terminal: Terminal | null;
   /**

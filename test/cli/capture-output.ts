@@ -12,6 +12,7 @@ export function captureOutput(columns: number | null = null) {
     err: (text) => {
       written.err += text;
     },
+    isTerminal: { stdin: false, stderr: false },
     hasBackpressure: () => pipe.unread,
     terminal:
       columns === null

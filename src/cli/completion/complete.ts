@@ -138,7 +138,7 @@ async function readNamesWithTimeout(
     guards: parseGuardsConfig(parsedArgs),
     namespace: parsedArgs.getValue('namespace'),
   };
-  const guardAccess = await openGuards(query, context);
+  const guardAccess = await openGuards(query, { ...context, isCompleting: true });
   try {
     const timeout = delay(TIMEOUT_MS, [], { ref: false });
     return await Promise.race([readNames(kind, guardAccess, context), timeout]);

@@ -6,7 +6,7 @@ import type { ObjectReport, SkippedCluster } from '../status/report.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 
 /** The API server operations that commands use. */
-export type CommandApi = Pick<KubernetesConnection, 'get' | 'list' | 'dryRun' | 'failFast'>;
+export type CommandApi = Pick<KubernetesConnection, 'get' | 'list' | 'dryRun' | 'failFast' | 'logIn' | 'isLoggingIn'>;
 
 /** A command's access to guards, backed by files or by the EtcdGuards in Kubernetes. */
 export interface GuardAccess {

@@ -43,18 +43,21 @@ const MAX_CONCURRENT_READS = 8;
 const SKIPPED_CLUSTERS_CACHE_MS = 30_000;
 
 /**
- * Loads the Kubernetes configuration without connecting. Throws a CommandError with a hint if there
+ * Loads the Kubernetes configuration and logs in, without connecting. Throws a CommandError with a hint if there
  * is no usable configuration. Importing this file loads @kubernetes/client-node.
  */
 export async function openKubernetes(
   { cluster, namespace }: { readonly cluster: KubernetesConfig; readonly namespace: string | null },
-  { environment, addOns, streams }: CommandContext,
+  { environment, addOns, streams, isCompleting }: CommandContext,
   hint = KUBECONFIG_HINT,
 ): Promise<KubernetesGuardAccess> {
   const access = resolveAccess(cluster, environment);
   const { impersonation, requestTimeoutMs } = cluster;
   const log = cluster.logsRequests && streams.err;
-  const api = await connectOrThrow(access && { ...access, impersonation, requestTimeoutMs, log }, hint);
+  const loginStreams = isCompleting ? undefined : streams;
+  const settings = { environment, impersonation, requestTimeoutMs, log, loginStreams, compressesLists: true };
+  const api = await connectOrThrow(access && { ...access, ...settings }, hint);
+  if (!isCompleting) await api.logIn();
   const reader = new ClusterReader({
     api,
     connect: connectForCommand,

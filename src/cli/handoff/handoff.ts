@@ -52,7 +52,8 @@ export async function moveLeadership(
     return 0;
   }
   await confirm(`Move leadership of ${guardKey} ${direction}? [y/N] `, config, streams);
-  // Read everything again, because the confirmation may have taken minutes.
+  // Log in and read everything again, because the confirmation may have taken minutes.
+  await guards.api?.logIn();
   const replan = () => refreshPlan(from, plan.to.pod, selectedCluster, guards);
   const leader = await executeMove({ timeoutMs, stop, replan }).catch((error: unknown) => {
     if (error instanceof CommandError) throw error;

@@ -18,16 +18,17 @@ export interface Line {
 
 /**
  * Switches to the terminal's alternate screen and redraws it in place. `getLines` is called on every
- * draw and resize. `close`, or the stop signal, restores the original screen.
+ * draw and resize, unless `isPaused`. `close`, or the stop signal, restores the original screen.
  */
 export function openScreen(
   { stop }: Pick<Streams, 'stop'>,
   terminal: Terminal,
   getLines: () => readonly Line[],
+  isPaused = (): boolean => false,
 ): { draw(): void; close(): void } {
   let isOpen = true;
   const draw = (): void => {
-    if (isOpen) terminal.draw(renderFrame(getLines(), terminal));
+    if (isOpen && !isPaused()) terminal.draw(renderFrame(getLines(), terminal));
   };
   const unsubscribe = terminal.onResized(draw);
   const close = (): void => {

@@ -28,7 +28,8 @@ export const status = defineCommand(openGuards, async (config: ConfigOf<'status'
   if (config.watch && isWorthWatching(initialReport, config.output)) {
     // The watch polls again anyway, so a request should fail instead of waiting out a long Retry-After.
     guards.api?.failFast();
-    await watch({ poll, first: initialReport }, config.output, streams);
+    const isLoggingIn = (): boolean => guards.api?.isLoggingIn() ?? false;
+    await watch({ poll, first: initialReport, isLoggingIn }, config.output, streams);
     return 0;
   }
   streams.out(formatStatus(initialReport, config.output, streams.terminal));

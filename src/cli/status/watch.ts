@@ -27,6 +27,8 @@ interface WatchSource {
   readonly poll: (timeoutMs: number) => Promise<StatusReport>;
   /** The report that was read before the watch began. */
   readonly first: StatusReport;
+  /** True while a poll waits for a login, whose prompt must stay on the screen. */
+  readonly isLoggingIn?: () => boolean;
 }
 
 /** Runs `etcd-guard status --watch` until the program is stopped. Survives an outage of the API server. */
@@ -47,7 +49,7 @@ type PollResult =
 
 /** Yields a poll result every second until stopped. */
 async function* pollRepeatedly(
-  poll: WatchSource['poll'],
+  { poll, isLoggingIn }: WatchSource,
   { stop }: Streams,
   minSleepMs = POLL_INTERVAL_MS,
 ): AsyncGenerator<PollResult, void> {
@@ -60,7 +62,7 @@ async function* pollRepeatedly(
     const pending = tryPoll(poll);
     const slowPollSignal = AbortSignal.timeout(SLOW_POLL_MS);
     const earlyResult = await raceWithSignal(pending, slowPollSignal).catch(() => null);
-    if (earlyResult === null) yield { failure: `no answer for ${SLOW_POLL_MS / 1_000} s` };
+    if (earlyResult === null && !isLoggingIn?.()) yield { failure: `no answer for ${SLOW_POLL_MS / 1_000} s` };
     yield await pending;
   }
 }
@@ -73,12 +75,13 @@ async function tryPoll(poll: WatchSource['poll']): Promise<PollResult> {
   }
 }
 
-async function watchScreen({ poll, first }: WatchSource, terminal: Terminal, streams: Streams): Promise<void> {
+async function watchScreen(source: WatchSource, terminal: Terminal, streams: Streams): Promise<void> {
+  const { first, isLoggingIn } = source;
   const leaders = new LeaderTracker();
   let last = { report: first, refreshedAt: new Date() };
   let failure: string | null = null;
   leaders.observe(first.guards, performance.now());
-  const screen = openScreen(streams, terminal, () => [
+  const getLines = (): readonly Line[] => [
     {
       text: `Refreshed ${last.refreshedAt.toISOString().slice(11, 19)}Z, Ctrl-C ends`,
       style: 'dim',
@@ -87,10 +90,11 @@ async function watchScreen({ poll, first }: WatchSource, terminal: Terminal, str
     ...leaders.listAlerts(performance.now()).map(toAlertLine),
     { text: '' },
     ...splitLines(formatStatusTables(last.report, terminal.size().columns)),
-  ]);
+  ];
+  const screen = openScreen(streams, terminal, getLines, isLoggingIn);
   try {
     screen.draw();
-    for await (const result of pollRepeatedly(poll, streams, MIN_SCREEN_SLEEP_MS)) {
+    for await (const result of pollRepeatedly(source, streams, MIN_SCREEN_SLEEP_MS)) {
       failure = result.failure ?? null;
       if (result.report !== undefined) {
         last = { report: result.report, refreshedAt: new Date() };
@@ -116,17 +120,13 @@ function toAlertLine(text: string): Line {
  * Watches without a terminal screen. After the first full report, table output prints one line per change. JSON and
  * YAML output prints the full report again when it changes, and an empty line as the heartbeat.
  */
-async function watchStream(
-  { poll, first }: WatchSource,
-  output: ConfigOf<'status'>['output'],
-  streams: Streams,
-): Promise<void> {
+async function watchStream(source: WatchSource, output: ConfigOf<'status'>['output'], streams: Streams): Promise<void> {
   const heartbeatText = output === 'table' ? 'no change' : '';
-  let last = first;
+  let last = source.first;
   let writtenAtMs = performance.now();
   const throttle = new ErrorThrottle();
-  streams.out(formatStatus(first, output));
-  for await (const { report, failure = null } of pollRepeatedly(poll, streams)) {
+  streams.out(formatStatus(last, output));
+  for await (const { report, failure = null } of pollRepeatedly(source, streams)) {
     const time = formatTimePrefix(output);
     if (throttle.shouldPrint(failure, performance.now())) streams.err(`etcd-guard: ${time}${failure}\n`);
     if (report === undefined || streams.hasBackpressure()) continue;

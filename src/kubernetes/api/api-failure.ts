@@ -135,6 +135,11 @@ export function buildTimeoutError(action: ApiAction, timeoutMs: number): ApiErro
   return new ApiError('timeout', errorMessage);
 }
 
+export function buildSlowLoginError(action: ApiAction, timeoutMs: number): ApiError {
+  const why = `the credential plugin has not finished within ${timeoutMs} ms`;
+  return new ApiError('login', `can't log in to the cluster: ${why} (${describeAction(action)})`);
+}
+
 export function buildMalformedError(action: ApiAction, problem: string): ApiError {
   const errorMessage = `the API server's answer to ${describeAction(action)} is ${problem}`;
   return new ApiError('refused', errorMessage);

@@ -34,9 +34,9 @@ export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
   readonly metadataOnly?: boolean;
   /** Reads from the API server's cache, which is fast. The data is usually milliseconds old, but may be of any age. */
   readonly cached?: boolean;
-  /** Reduces each listed object as its page arrives, to save memory on lists of thousands of pods. */
+  /** Reduces each listed object as it arrives, to save memory on lists of thousands of pods. */
   readonly transform?: (object: T) => T;
-  /** Keeps only the matching objects as each page arrives. For lists only. */
+  /** Keeps only the matching objects as they arrive. For lists only. */
   readonly filter?: (object: T) => boolean;
   /** Reads only the first page, of at most this many objects. For lists that are not `cached`. */
   readonly limit?: number;
@@ -46,7 +46,7 @@ export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
 
 export interface ListSizeLimit {
   readonly maxObjects: number;
-  /** Limits two sizes: the total JSON of the objects after `transform`, and each page that the API server sends. */
+  /** Limits two sizes: the total JSON of the objects after `transform`, and each page after it is unpacked. */
   readonly maxBytes: number;
 }
 
@@ -148,6 +148,7 @@ export class ApiError extends ExpectedError {
   /**
    * `unauthorized` is HTTP 401, `invalid` a request that can never succeed, `too-large` a list over its size limit,
    * `refused` any other answer (429, 5xx). With `certificate`, we reject the server's certificate, or can't use ours.
+   * With `login`, a credential plugin has failed or is too slow, or an OIDC token has expired.
    */
   readonly code:
     | 'conflict'
@@ -157,6 +158,7 @@ export class ApiError extends ExpectedError {
     | 'invalid'
     | 'too-large'
     | 'unauthorized'
+    | 'login'
     | 'refused'
     | 'unreachable'
     | 'certificate'

@@ -1,7 +1,7 @@
 import { parseJson, toRecord, toText } from '../../text/json.ts';
 import { reviewAccess, type AccessReviews } from './access-review.ts';
 import { buildResponseError, isObjectNotFound, type ApiReply } from './api-failure.ts';
-import type { KubernetesApi, KubernetesObject, WriteParameters } from './api.ts';
+import { orApiError, type KubernetesApi, type KubernetesObject, type WriteParameters } from './api.ts';
 import { CredentialSource } from './credentials.ts';
 import { discoverResources, type ResourceDiscovery } from './discovery.ts';
 import { dryRun, getDryRunAction, type DryRunAnswer, type DryRunRequest } from './dry-run.ts';
@@ -25,6 +25,10 @@ export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery, 
    * Use this in callers that have their own retry loop and report progress between attempts.
    */
   failFast(): void;
+  /** Gets the credentials now, so that a login uses up no later time limit. The next request reports a failure. */
+  logIn(): Promise<void>;
+  /** True while a credential plugin runs, which may be using the terminal. */
+  isLoggingIn(): boolean;
   /** Returns 34 for Kubernetes 1.34.3, and 0 if the API server does not say. Any client may read it. */
   readMinorVersion(timeoutMs: number): Promise<number>;
 }
@@ -107,6 +111,8 @@ export async function connectKubernetes(
       return Number.parseInt(toText(toRecord(parseJson(response.text))['minor']), 10) || 0;
     },
     isAuthorized: (query, timeoutMs) => reviewAccess(query, (call) => sendRequest(call, timeoutMs)),
+    logIn: async () => void (await orApiError(credentials.getCredentials())),
+    isLoggingIn: () => credentials.isLoggingIn,
     failFast: () => transport.failFast(),
     close: () => transport.close(),
   };

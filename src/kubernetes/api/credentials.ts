@@ -9,6 +9,7 @@ import { createClientContext } from '../../tls/trust.ts';
 import { readText, toUtf8 } from '../../text/decode.ts';
 import { redactSecrets } from '../../text/secrets.ts';
 import { ApiError } from './api.ts';
+import { PluginRunner } from './credential-plugin.ts';
 import { readClusterAccess, type ClusterAccess, type ResolvedConfig } from './kube-config.ts';
 
 /** The credentials for a request. The same object is reused until the credentials change. */
@@ -22,7 +23,7 @@ export interface ApiCredentials {
 
 interface LoadedConfig {
   readonly resolved: ResolvedConfig;
-  /** Runs credential plugins and caches their results until they expire. */
+  /** Caches the result of a credential plugin until it expires. */
   readonly config: KubeConfig;
 }
 
@@ -35,8 +36,6 @@ interface CachedCredentials extends ApiCredentials {
 
 /** How long certificate and token files are cached. */
 const FILE_CACHE_MS = 1_000;
-/** If a credential plugin takes longer than this, the next request runs it again. */
-const PLUGIN_TIMEOUT_MS = 30_000;
 /** The minimum interval between reloads after a 401. A reload runs the credential plugin again. */
 const RELOAD_INTERVAL_MS = 10_000;
 
@@ -46,25 +45,37 @@ const RELOAD_INTERVAL_MS = 10_000;
  */
 export class CredentialSource {
   readonly #access: ClusterAccess;
+  readonly #plugins: PluginRunner;
   #loaded: LoadedConfig;
   #cached: CachedCredentials | null = null;
   #cachedAt = -Infinity;
-  #pendingUpdate: { readonly promise: Promise<CachedCredentials>; readonly since: number } | null = null;
+  #pendingUpdate: Promise<CachedCredentials> | null = null;
   #needsReload = false;
   #reloadedAt = -Infinity;
 
-  private constructor(access: ClusterAccess, loaded: LoadedConfig) {
+  private constructor(access: ClusterAccess, plugins: PluginRunner, loaded: LoadedConfig) {
     this.#access = access;
+    this.#plugins = plugins;
     this.#loaded = loaded;
   }
 
   /** Reads the configuration. Does not connect or run a plugin yet. */
   static async open(access: ClusterAccess): Promise<CredentialSource> {
-    return new CredentialSource(access, await loadConfig(access));
+    const plugins = new PluginRunner(access);
+    return new CredentialSource(access, plugins, await loadConfig(access, plugins));
   }
 
   get config(): ResolvedConfig {
     return this.#loaded.resolved;
+  }
+
+  get isLoggingIn(): boolean {
+    return this.#plugins.isRunning;
+  }
+
+  /** The total time for which a command has waited for logins. Always 0 in `serve`, which must answer in time. */
+  get userLoginMs(): number {
+    return this.#access.loginStreams === undefined ? 0 : this.#plugins.elapsedMs;
   }
 
   /**
@@ -74,16 +85,8 @@ export class CredentialSource {
   async getCredentials(): Promise<ApiCredentials> {
     const now = performance.now();
     if (this.#cached !== null && now - this.#cachedAt < FILE_CACHE_MS) return this.#cached;
-    if (this.#pendingUpdate === null || now - this.#pendingUpdate.since > PLUGIN_TIMEOUT_MS) {
-      const promise = this.#updateCache();
-      const pendingUpdate = { promise, since: now };
-      this.#pendingUpdate = pendingUpdate;
-      const clearPendingUpdate = (): void => {
-        if (this.#pendingUpdate === pendingUpdate) this.#pendingUpdate = null;
-      };
-      promise.then(clearPendingUpdate, clearPendingUpdate);
-    }
-    return this.#pendingUpdate.promise;
+    this.#pendingUpdate ??= this.#updateCache().finally(() => (this.#pendingUpdate = null));
+    return this.#pendingUpdate;
   }
 
   /** Refreshes the credentials after a 401. Returns null if they have not changed. */
@@ -106,11 +109,12 @@ export class CredentialSource {
   }
 
   close(): void {
+    this.#plugins.close();
     this.#cached?.agent.destroy();
   }
 
   async #reload(): Promise<void> {
-    const loaded = await loadConfig(this.#access);
+    const loaded = await loadConfig(this.#access, this.#plugins);
     // After `kubectl config use-context`, the credentials are for another server than the one that gets the requests.
     if (loaded.resolved.server === this.config.server) this.#loaded = loaded;
   }
@@ -126,22 +130,37 @@ export class CredentialSource {
       this.#cachedAt = performance.now();
       return next;
     } catch (error) {
+      const failure = asApiError(error);
+      if (failure.code === 'login' && this.#access.loginStreams !== undefined) {
+        // The user may now log in with another program, which rewrites the kubeconfig.
+        this.#needsReload = true;
+        throw failure;
+      }
       // A file may be missing while it is being replaced, so keep the previous credentials.
       if (this.#cached !== null && !needsReload) return this.#cached;
-      throw asApiError(error);
+      throw failure;
     }
   }
 }
 
-async function loadConfig(access: ClusterAccess): Promise<LoadedConfig> {
+async function loadConfig(access: ClusterAccess, plugins: PluginRunner): Promise<LoadedConfig> {
   const resolved = await readClusterAccess(access);
   const config = new KubeConfig();
+  if (resolved.plugin !== undefined) config.addAuthenticator(plugins.createAuthenticator(resolved.plugin));
   try {
     config.loadFromString(JSON.stringify(resolved.kubeconfig));
   } catch (error) {
     throw asApiError(error);
   }
+  // Only kubectl may renew an OIDC token. A refresh token is often valid once, and we would not save its successor.
+  delete getOidcProvider(config)?.config?.['refresh-token'];
   return { resolved, config };
+}
+
+/** Returns the user's legacy `auth-provider: oidc`, or null if there is none. */
+function getOidcProvider(config: KubeConfig): { readonly config?: Record<string, string> } | null {
+  const provider = config.getCurrentUser()?.authProvider;
+  return provider?.name === 'oidc' ? provider : null;
 }
 
 async function buildCredentials(
@@ -155,6 +174,10 @@ async function buildCredentials(
     // client-node ignores a kubeconfig's tokenFile, does not trim tokens, and caches them for 60 s.
     const token = await readText(resolved.tokenFile);
     headers['Authorization'] = `Bearer ${token.trim()}`;
+  }
+  if (getOidcProvider(config) !== null && !headers['Authorization'] && !options.cert) {
+    const advice = 'Run kubectl once to renew it, for example kubectl version, and try again';
+    throw new ApiError('login', `can't log in to the cluster: the OIDC token in the kubeconfig has expired. ${advice}`);
   }
   Object.assign(headers, buildImpersonationHeaders(resolved));
   const tls = pickTlsOptions(options);
@@ -221,7 +244,7 @@ function asApiError(error: unknown): ApiError {
     return new ApiError('certificate', `the client certificate ${describeCertificateProblem(problem)}`);
   }
   const why = error instanceof Error ? redactSecrets(error.message) : 'unknown error';
-  // Without its cause: client-node throws a TypeError for a plugin's incomplete output, which is not a bug of ours.
+  // Without its cause: client-node throws a TypeError for an incomplete auth-provider, which is not a bug of ours.
   return new ApiError('unreachable', `no credentials for the API server: ${why}`);
 }
 

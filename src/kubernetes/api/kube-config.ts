@@ -18,10 +18,20 @@ interface Impersonation {
   readonly extra?: Readonly<Record<string, readonly string[]>> | null | undefined;
 }
 
+/** How a credential plugin reaches the user of a command. */
+export interface LoginStreams {
+  /** Which of this process's streams are a terminal. A plugin inherits only those. */
+  readonly isTerminal: { readonly stdin: boolean; readonly stderr: boolean };
+  readonly err: (text: string) => void;
+  readonly stop: AbortSignal;
+}
+
 /** Where the address of the API server and the credentials for it come from. */
 export type ClusterAccess = {
-  /** Provides the proxy variables, which apply if the kubeconfig has no proxy-url. */
+  /** A credential plugin inherits it. Its proxy variables apply if the kubeconfig has no proxy-url. */
   readonly environment?: Environment;
+  /** Absent if nobody can answer a prompt, as in `serve` and in Tab completion. */
+  readonly loginStreams?: LoginStreams | undefined;
   /** Each part that is given replaces that part of the kubeconfig's impersonation. */
   readonly impersonation?: Impersonation | undefined;
   readonly overrides?: ConfigOverrides;
@@ -70,17 +80,25 @@ export function findClusterAccess(kubeconfig: string | null, environment: Enviro
   return { kind: 'kubeconfig', files: [join(home, '.kube', 'config')], environment };
 }
 
+/** The kubeconfig's entries for a credential plugin, and for the cluster to which it logs in. */
+export interface PluginConfig {
+  readonly exec: NonNullable<User['exec']>;
+  readonly cluster: Readonly<Record<string, unknown>>;
+}
+
 /** A configuration reduced to one cluster and one user, with absolute paths. */
 export interface ResolvedConfig {
   readonly server: string;
   /** The namespace of the context or the service account, or null if there is none. */
   readonly namespace: string | null;
-  /** A kubeconfig of one cluster, one user and one context, without the token file and the proxy. */
+  /** A kubeconfig of one cluster, one user and one context, without the token file, the plugin and the proxy. */
   readonly kubeconfig: Readonly<Record<string, unknown>>;
   /** The path of a bearer token that may rotate, or null if there is none. */
   readonly tokenFile: string | null;
   /** The URL of the proxy, or null for a direct connection. */
   readonly proxy: string | null;
+  readonly plugin?: PluginConfig | undefined;
+  readonly disablesCompression?: boolean;
   readonly impersonation?: Impersonation | undefined;
 }
 
@@ -92,18 +110,25 @@ export async function readClusterAccess(access: ClusterAccess): Promise<Resolved
 /** Returns the schema of a kubeconfig. It resolves relative paths against the file's directory. */
 function buildFileSchema(directory: string) {
   const text = z.string().nullish();
+  // kubectl reads YAML 1.1, which has more words for true.
+  const flag = z.union([z.boolean(), z.stringbool()]).nullish();
   const path = text.transform((value) => (value ? resolve(directory, value) : null));
   const cluster = z.looseObject({
     // As in kubectl, an incomplete entry matters only if it is used.
     server: text.transform((value) => value ?? ''),
     'certificate-authority': path,
     'proxy-url': text,
+    'disable-compression': flag,
   });
   const exec = z.looseObject({
     apiVersion: text,
     // A command without a slash is looked up in PATH.
     command: z.string().transform((item) => (item.includes('/') ? resolve(directory, item) : item)),
+    args: z.array(z.coerce.string()).nullish(),
     env: z.array(z.object({ name: z.string(), value: z.string() })).nullish(),
+    interactiveMode: text,
+    provideClusterInfo: flag,
+    installHint: text,
   });
   const user = z.looseObject({
     'client-certificate': path,
@@ -113,12 +138,7 @@ function buildFileSchema(directory: string) {
     'as-uid': text,
     'as-groups': z.array(z.string()).nullish(),
     'as-user-extra': z.record(z.string(), z.array(z.string())).nullish(),
-    exec: exec
-      .transform((item) => ({
-        ...item,
-        env: [buildExecInfo(item.apiVersion), ...(item.env ?? [])],
-      }))
-      .nullish(),
+    exec: exec.nullish(),
   });
   const context = z.looseObject({ cluster: text, user: text, namespace: text });
   return z.object({
@@ -127,16 +147,6 @@ function buildFileSchema(directory: string) {
     users: z.array(z.object({ name: z.string(), user: user.nullish() })).nullish(),
     contexts: z.array(z.object({ name: z.string(), context })).nullish(),
   });
-}
-
-/** Builds the KUBERNETES_EXEC_INFO variable for a credential plugin, which @kubernetes/client-node does not set. */
-function buildExecInfo(apiVersion: string | null | undefined) {
-  const info = {
-    apiVersion: apiVersion ?? 'client.authentication.k8s.io/v1',
-    kind: 'ExecCredential',
-    spec: { interactive: false },
-  };
-  return { name: 'KUBERNETES_EXEC_INFO', value: JSON.stringify(info) };
 }
 
 type Kubeconfig = z.infer<ReturnType<typeof buildFileSchema>>;
@@ -271,7 +281,8 @@ function buildResolvedConfig(
   const { server } = cluster;
   const hasTls = new URL(server).protocol === 'https:';
   // Like kubectl, send no credentials in clear text. `kubectl proxy` needs none, and passes impersonation on.
-  const { tokenFile, ...user }: User = hasTls ? overrideUser(parts.user, overrides) : {};
+  const credentials: User = hasTls ? overrideUser(parts.user, overrides) : {};
+  const { tokenFile, exec: _exec, ...user } = credentials;
   // @kubernetes/client-node refuses plain HTTP unless insecure-skip-tls-verify is set.
   const plainHttpSettings = hasTls ? {} : { 'insecure-skip-tls-verify': true };
   return {
@@ -281,6 +292,8 @@ function buildResolvedConfig(
     tokenFile: tokenFile || null,
     // The kubeconfig's proxy-url takes precedence over the environment.
     proxy: proxy || findProxy(new URL(server), environment),
+    plugin: selectPlugin(credentials, { ...cluster, 'proxy-url': proxy }),
+    ...(cluster['disable-compression'] && { disablesCompression: true }),
     kubeconfig: {
       clusters: [{ name: 'cluster', cluster: { ...cluster, ...plainHttpSettings } }],
       users: [{ name: 'user', user }],
@@ -288,6 +301,15 @@ function buildResolvedConfig(
       'current-context': 'context',
     },
   };
+}
+
+/** As in client-go, a user's other credentials take precedence over the plugin. */
+function selectPlugin(user: User, cluster: Cluster): PluginConfig | undefined {
+  const hasAny = (...fields: readonly string[]): boolean => fields.some((field) => user[field]);
+  const hasCertificate =
+    hasAny('client-certificate', 'client-certificate-data') && hasAny('client-key', 'client-key-data');
+  if (!user.exec || hasCertificate || hasAny('token', 'tokenFile', 'username')) return undefined;
+  return { exec: user.exec, cluster };
 }
 
 /** Reads one kubeconfig. Returns null if the file does not exist. */

@@ -1,7 +1,7 @@
 import { buildTooLargeError } from './api-failure.ts';
 import type { KubernetesObject, ListOptions, Resource } from './api.ts';
 
-/** Collects a list's objects as its pages arrive, and applies the options `filter`, `transform` and `sizeLimit`. */
+/** Collects a list's objects as they arrive, and applies the options `filter`, `transform` and `sizeLimit`. */
 export class ListCollector<T extends KubernetesObject> {
   readonly objects: T[] = [];
   readonly #resource: Resource;
@@ -14,9 +14,19 @@ export class ListCollector<T extends KubernetesObject> {
     this.#options = options;
   }
 
+  /** Returns a function that drops all objects that are added from now on. */
+  createRollback(): () => void {
+    const [length, listedCount, keptBytes] = [this.objects.length, this.#listedCount, this.#keptBytes];
+    return () => {
+      this.objects.length = length;
+      this.#listedCount = listedCount;
+      this.#keptBytes = keptBytes;
+    };
+  }
+
   /**
-   * Adds a page. `remainingCount` is the server's `remainingItemCount`. Throws an ApiError if the list exceeds
-   * `sizeLimit`.
+   * Adds a page, or a part of one. `remainingCount` is the server's `remainingItemCount`. Throws an ApiError if the
+   * list exceeds `sizeLimit`.
    */
   add(page: readonly T[], remainingCount = 0): void {
     const { filter = () => true, transform = (object) => object, sizeLimit } = this.#options;

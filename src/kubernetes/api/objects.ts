@@ -1,14 +1,17 @@
+import type { IncomingMessage } from 'node:http';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
 import { parseAnyObject, type AnyObject } from '../../objects/metadata.ts';
 import { parseJson } from '../../text/json.ts';
-import { buildMalformedError, buildResponseError, type ApiReply } from './api-failure.ts';
+import { buildMalformedError, buildResponseError, buildTooLargeError, type ApiReply } from './api-failure.ts';
 import type { KubernetesObject, ListOptions, Resource } from './api.ts';
 import { ListCollector } from './list-collector.ts';
-import type { Call, CallDeadline, Query, Transport } from './transport.ts';
+import { ListSplitter } from './list-splitter.ts';
+import { readResponse, decodeBody, type Call, type CallDeadline, type Query, type Transport } from './transport.ts';
 
 const PAGE_SIZE = '500';
-/** Parsing a page blocks the event loop, so background lists (those with a `sizeLimit`) use smaller pages. */
-const BACKGROUND_PAGE_SIZE = '200';
+/** A `sizeLimit` also applies to each page, so such lists use smaller pages. */
+const SIZE_LIMITED_PAGE_SIZE = '200';
 const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
 const listSchema = z.object({
@@ -22,6 +25,9 @@ const listSchema = z.object({
   }),
   items: z.array(z.unknown()).nullish(),
 });
+
+/** In a list of custom resources, the metadata follows the items. */
+const listPartSchema = listSchema.omit({ metadata: true });
 
 /** Parses an object that the API server has stored. Returns null if it lacks a name, a uid or a resourceVersion. */
 export function parseStored<T extends KubernetesObject>(resource: Resource<T>, content: unknown): T | null {
@@ -72,17 +78,24 @@ export async function listAll<T extends KubernetesObject>(
   options: ListOptions<T>,
   deadline: CallDeadline,
 ): Promise<ListResult<T>> {
-  let collector = new ListCollector(call.resource, options);
+  const collector = new ListCollector(call.resource, options);
+  const dropAllPages = collector.createRollback();
   const { labelSelector, fieldSelector, sizeLimit } = options;
   const selectors = { labelSelector, fieldSelector };
   const accept = options.metadataOnly === true ? METADATA_ONLY : undefined;
-  const pageCall = { ...call, accept, maxResponseBytes: sizeLimit?.maxBytes };
   let query: Query = { ...selectors, ...buildFirstPageQuery(options) };
   for (;;) {
-    const response = await transport.sendWithRetry({ ...pageCall, query }, deadline);
+    const dropThisPage = collector.createRollback();
+    const response = await transport.sendWithRetry({ ...call, accept, query }, deadline, (incoming) => {
+      // This may be a retry after the connection broke in the middle of the page.
+      dropThisPage();
+      return incoming.statusCode === 200
+        ? readPage(call, incoming, collector, sizeLimit?.maxBytes)
+        : readResponse(incoming);
+    });
     if (response.status === 410 && query['continue'] !== undefined) {
       // The continue token has expired. Start again with one unpaged request, which needs no token.
-      collector = new ListCollector(call.resource, options);
+      dropAllPages();
       query = selectors;
       continue;
     }
@@ -96,7 +109,36 @@ export async function listAll<T extends KubernetesObject>(
 function buildFirstPageQuery({ cached, sizeLimit, limit }: Pick<ListOptions, 'cached' | 'sizeLimit' | 'limit'>): Query {
   if (cached === true) return { resourceVersion: '0' };
   if (limit !== undefined) return { limit: String(limit) };
-  return { limit: sizeLimit === undefined ? PAGE_SIZE : BACKGROUND_PAGE_SIZE };
+  return { limit: sizeLimit === undefined ? PAGE_SIZE : SIZE_LIMITED_PAGE_SIZE };
+}
+
+/**
+ * Reads a page. A long page is parsed in parts as it arrives, so that it neither blocks reviews nor fills the heap.
+ * Smaller pages would do the same, but each costs a round trip. Returns the page without the items that `collector`
+ * has received.
+ */
+async function readPage<T extends KubernetesObject>(
+  call: TypedCall<T>,
+  response: IncomingMessage,
+  collector: ListCollector<T>,
+  maxBytes: number | undefined,
+): Promise<ApiReply> {
+  const splitter = new ListSplitter();
+  let bytes = 0;
+  for await (const chunk of decodeBody(response)) {
+    if (maxBytes !== undefined) {
+      bytes += Buffer.byteLength(chunk);
+      if (bytes > maxBytes) throw buildTooLargeError(call, { maxBytes });
+    }
+    const part = splitter.add(chunk);
+    if (part === null) continue;
+    const list = listPartSchema.safeParse(parseJson(part)).data;
+    if (list === undefined) throw buildMalformedError(call, 'no list');
+    collector.add(parseItems(call, list));
+    // Otherwise Node reads megabytes from this connection before it looks at another.
+    await nextTurn();
+  }
+  return { status: 200, headers: response.headers, text: splitter.rest };
 }
 
 /** Parses one page of a list. `next` is the continue token, which is empty on the last page. */
@@ -106,16 +148,18 @@ function parsePage<T extends KubernetesObject>(
 ): ListResult<T> & { readonly next: string; readonly remainingCount: number } {
   const list = listSchema.safeParse(parseBody(call, response)).data;
   if (list === undefined) throw buildMalformedError(call, 'no list');
-  const { apiVersion, kind, items, metadata } = list;
+  const { resourceVersion, continue: next, remainingItemCount: remainingCount } = list.metadata;
+  return { objects: parseItems(call, list), resourceVersion, next, remainingCount };
+}
+
+function parseItems<T extends KubernetesObject>(
+  call: TypedCall<T>,
+  { apiVersion, kind, items }: z.infer<typeof listPartSchema>,
+): readonly T[] {
   // List items have no apiVersion and kind. Add them, so that an object is the same from a list and from a get.
   const typeMeta = {
     ...(apiVersion !== undefined && { apiVersion }),
     ...(kind.endsWith('List') && { kind: kind.slice(0, -'List'.length) }),
   };
-  return {
-    objects: (items ?? []).map((item) => ({ ...typeMeta, ...requireObject(call, item) })),
-    resourceVersion: metadata.resourceVersion,
-    next: metadata.continue,
-    remainingCount: metadata.remainingItemCount,
-  };
+  return (items ?? []).map((item) => ({ ...typeMeta, ...requireObject(call, item) }));
 }

@@ -1,12 +1,14 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import { pipeline } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
+import { createGunzip } from 'node:zlib';
 import { onAbort, raceWithSignal } from '../../concurrency/abort.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
 import { getErrorCode } from '../../text/error.ts';
 import {
   buildTimeoutError,
-  buildTooLargeError,
+  buildSlowLoginError,
   buildUnreachableError,
   type ApiReply,
   type ApiAction,
@@ -27,8 +29,6 @@ export interface Call extends ApiAction {
   readonly contentType?: string | undefined;
   /** Defaults to plain JSON. */
   readonly accept?: string | undefined;
-  /** A longer response is not read to its end, and fails with `too-large`. */
-  readonly maxResponseBytes?: number | undefined;
 }
 
 const METHODS = {
@@ -49,8 +49,10 @@ export interface CallDeadline {
   readonly atMs: number;
 }
 
-/** What kubectl's `--request-timeout` and `-v` set. */
+/** The settings of a command, such as kubectl's `--request-timeout` and `-v`. */
 export interface RequestSettings {
+  /** Asks for lists in gzip, for slow links. Near the API server, that would only cost CPU time. */
+  readonly compressesLists?: boolean;
   /** Replaces the timeout of a read. It only shortens that of a write: a reservation could expire meanwhile. */
   readonly requestTimeoutMs?: number | undefined;
   /** Gets a line for each response. */
@@ -59,6 +61,8 @@ export interface RequestSettings {
 
 /** The error codes of an established connection that was closed. */
 const CONNECTION_CLOSED_CODES = new Set(['ECONNRESET', 'EPIPE']);
+/** Keeps the timer of a call that had almost expired from spinning during a login. */
+const MIN_EXTENSION_MS = 100;
 const RETRY_DELAY_MS = 100;
 const FAIL_FAST_MAX_RETRY_DELAY_MS = 1_000;
 
@@ -110,13 +114,13 @@ export class Transport {
     const ms = Math.max(0, Math.round(limitMs));
     const controller = new AbortController();
     const removeListener = onAbort([this.closeSignal, stop], (reason) => controller.abort(reason));
-    const timer = setTimeout(() => controller.abort(buildTimeoutError(action, ms)), ms);
+    const cancelTimer = this.#startTimer(action, ms, (error) => controller.abort(error));
     // A nearby server could answer before a timer of 0 ms fires.
     if (ms === 0) controller.abort(buildTimeoutError(action, ms));
     try {
       return await work({ signal: controller.signal, atMs: performance.now() + ms });
     } finally {
-      clearTimeout(timer);
+      cancelTimer();
       removeListener();
     }
   }
@@ -125,8 +129,8 @@ export class Transport {
    * Sends a request and reads the whole response. Retries once if that is safe and may help: after Retry-After,
    * after a transient failure of a GET, or with refreshed credentials.
    */
-  async sendWithRetry(call: Call, deadline: CallDeadline): Promise<ApiReply> {
-    const firstReply = await this.#attempt(call, deadline).catch((error: unknown) => {
+  async sendWithRetry(call: Call, deadline: CallDeadline, read = readResponse): Promise<ApiReply> {
+    const firstReply = await this.#attempt(call, deadline, read).catch((error: unknown) => {
       if (!isStaleConnection(call, error)) throw error;
       this.#credentials.closeIdleConnections();
       return null;
@@ -138,7 +142,7 @@ export class Transport {
       const { signal } = deadline;
       await delay(waitMs, undefined, { signal }).catch(() => signal.throwIfAborted());
     }
-    return this.#attempt(call, deadline);
+    return this.#attempt(call, deadline, read);
   }
 
   /** Sends a request once and passes the response to `read`. Any failure becomes an ApiError. */
@@ -167,6 +171,27 @@ export class Transport {
     this.#credentials.close();
   }
 
+  /** Starts the timer of a call, which leaves out the time of a user's login. Returns a function that cancels it. */
+  #startTimer(action: ApiAction, ms: number, onTimeout: (error: ApiError) => void): () => void {
+    const credentials = this.#credentials;
+    // A reservation must not be written late: it could have expired meanwhile.
+    const mayBeExtended = action.verb !== 'update' && action.verb !== 'patch';
+    let grantedMs = credentials.userLoginMs;
+    const expire = (): void => {
+      const { userLoginMs } = credentials;
+      const extraMs = userLoginMs - grantedMs;
+      grantedMs = userLoginMs;
+      if (mayBeExtended && extraMs > 0) timer = setTimeout(expire, Math.max(extraMs, MIN_EXTENSION_MS));
+      else onTimeout(credentials.isLoggingIn ? buildSlowLoginError(action, ms) : buildTimeoutError(action, ms));
+    };
+    let timer = setTimeout(expire, ms);
+    return () => clearTimeout(timer);
+  }
+
+  #acceptsGzip({ verb }: Call): boolean {
+    return verb === 'list' && this.#settings.compressesLists === true && !this.#credentials.config.disablesCompression;
+  }
+
   /** Sends the request. After a 401, refreshes the credentials and, if they have changed, resends the request. */
   async #sendWithCredentials(call: Call, signal: AbortSignal): Promise<IncomingMessage> {
     const credentials = await raceWithSignal(this.#credentials.getCredentials(), signal);
@@ -183,10 +208,10 @@ export class Transport {
     return refreshed === null ? response : this.#send(call, refreshed, signal);
   }
 
-  async #attempt(call: Call, deadline: CallDeadline): Promise<ApiReply> {
+  async #attempt(call: Call, deadline: CallDeadline, read: typeof readResponse): Promise<ApiReply> {
     await this.#semaphore.acquire(deadline.signal);
     try {
-      return await this.open(call, deadline.signal, (response) => readResponse(response, call));
+      return await this.open(call, deadline.signal, read);
     } catch (error) {
       // A timeout may mean that the connection is dead, and then the idle connections may be dead too.
       if (deadline.signal.aborted) this.#credentials.closeIdleConnections();
@@ -214,6 +239,7 @@ export class Transport {
       headers: {
         ...headers,
         accept,
+        ...(this.#acceptsGzip(call) && { 'accept-encoding': 'gzip' }),
         'user-agent': 'etcd-guard',
         // Node sends no length for a DELETE, and the server would then parse the body as the next request.
         ...(body !== undefined && {
@@ -265,15 +291,16 @@ function isStaleConnection(call: Call, error: unknown): boolean {
   );
 }
 
-export async function readResponse(response: IncomingMessage, call?: Call): Promise<ApiReply> {
+/** Returns the unpacked text of a response, in chunks. */
+export function decodeBody(response: IncomingMessage): AsyncIterable<string> {
+  if (response.headers['content-encoding'] !== 'gzip') return response.setEncoding('utf8');
+  // The reader gets the errors of both streams.
+  return pipeline(response, createGunzip(), () => undefined).setEncoding('utf8');
+}
+
+export async function readResponse(response: IncomingMessage): Promise<ApiReply> {
   let text = '';
-  let bytes = 0;
-  for await (const chunk of response.setEncoding('utf8')) {
-    text += String(chunk);
-    if (call?.maxResponseBytes === undefined) continue;
-    bytes += Buffer.byteLength(String(chunk));
-    if (bytes > call.maxResponseBytes) throw buildTooLargeError(call, { maxBytes: call.maxResponseBytes });
-  }
+  for await (const chunk of decodeBody(response)) text += chunk;
   return { status: response.statusCode ?? 0, headers: response.headers, text };
 }
 

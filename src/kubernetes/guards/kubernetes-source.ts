@@ -246,6 +246,7 @@ type AdviceByCode = Partial<Readonly<Record<ApiError['code'], string>>>;
 const DEFAULT_ADVICE: AdviceByCode = {
   certificate: 'fix the certificate or the CA bundle, then retry.',
   forbidden: 'give etcd-guard that permission and retry.',
+  login: 'fix the login, then retry.',
   'not-found':
     'install the CustomResourceDefinition, or delete the webhook configuration if you are removing etcd-guard.',
 };

@@ -473,11 +473,13 @@ describe('the timeout of a request', () => {
     await listener.close();
   });
 
-  test('expires when a credential plugin hangs', async () => {
+  test('expires when a credential plugin hangs, and names the login', async () => {
     const plugin = { apiVersion: 'client.authentication.k8s.io/v1', command: 'sleep', args: ['2'] };
     // Plugins run only for a server with TLS.
     const cluster = { server: server.url.replace('http', 'https') };
-    expect(await getOutcome(await server.access(directory, { exec: plugin }, cluster))).toEqual(TIMED_OUT);
+    expect(await getOutcome(await server.access(directory, { exec: plugin }, cluster))).toMatchObject({
+      code: 'login',
+    });
   });
 
   test('is not extended by pages', async () => {
@@ -720,8 +722,8 @@ echo '{"kind":"ExecCredential","status":{"token":"'$token'"}}'
     const plugin = { apiVersion: 'v1', command: 'sh', args: ['-c', script] };
     const api = await open(await server.access(directory, { exec: plugin }));
     expect(await catchFailure(api.get(MAPS, 'a', MS))).toMatchObject({
-      code: 'unreachable',
-      message: 'no credentials for the API server: log in first (bearer …)',
+      code: 'login',
+      message: expect.stringContaining('sh exited with code 1: log in first (bearer …)'),
     });
     expect(server.connections).toBe(0);
   });

@@ -1,0 +1,156 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { KubeConfig } from '@kubernetes/client-node';
+import { raceWithSignal } from '../../concurrency/abort.ts';
+import { getErrorCode } from '../../text/error.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
+import { redactSecrets } from '../../text/secrets.ts';
+import { ApiError } from './api.ts';
+import { formatExecInfo, isUnexpired, parseExecCredential, type ExecCredential } from './exec-credential.ts';
+import type { ClusterAccess, LoginStreams, PluginConfig } from './kube-config.ts';
+
+type Authenticator = Parameters<KubeConfig['addAuthenticator']>[0];
+
+/** How long a plugin may run without a terminal. */
+const PLUGIN_TIMEOUT_MS = 30_000;
+/** After a failed login, a command's other requests fail with the same error for this long, and don't prompt again. */
+const FAILURE_CACHE_MS = 5_000;
+/** How long to wait for the end of a failed plugin's stderr, which a browser that it has started may keep open. */
+const STDERR_GRACE_MS = 500;
+
+/**
+ * Runs credential plugins as client-go does. client-node's own runner hides a plugin's prompts, and has no time limit.
+ * The caller must not start a login while another is running.
+ */
+export class PluginRunner {
+  readonly #environment: ClusterAccess['environment'];
+  readonly #streams: LoginStreams | undefined;
+  #running: { readonly child: ChildProcess; readonly sinceMs: number } | null = null;
+  #finishedMs = 0;
+  #failure: { readonly error: unknown; readonly untilMs: number } | null = null;
+
+  constructor({ environment, loginStreams }: ClusterAccess) {
+    this.#environment = environment;
+    this.#streams = loginStreams;
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== null;
+  }
+
+  /** The total time for which plugins have run so far. */
+  get elapsedMs(): number {
+    return this.#finishedMs + (this.#running === null ? 0 : performance.now() - this.#running.sinceMs);
+  }
+
+  /** Returns an authenticator for client-node, which keeps the plugin's credentials until they expire. */
+  createAuthenticator(plugin: PluginConfig): Authenticator {
+    let credential: ExecCredential | null = null;
+    return {
+      isAuthProvider: () => true,
+      applyAuthentication: async (_user, options) => {
+        if (credential === null || !isUnexpired(credential)) {
+          credential = await this.#logIn(plugin, Buffer.isBuffer(options.ca) ? options.ca : undefined);
+        }
+        const { token, clientCertificateData, clientKeyData } = credential;
+        if (token) Object.assign((options.headers ??= {}), { Authorization: `Bearer ${token}` });
+        if (clientCertificateData) options.cert = clientCertificateData;
+        if (clientKeyData) options.key = clientKeyData;
+      },
+    };
+  }
+
+  /** Ends the plugin, if one is running. */
+  close(): void {
+    this.#running?.child.kill();
+  }
+
+  async #logIn(plugin: PluginConfig, ca: Buffer | undefined): Promise<ExecCredential> {
+    if (this.#failure !== null && performance.now() < this.#failure.untilMs) throw this.#failure.error;
+    try {
+      const credential = parseExecCredential(await this.#readOutput(plugin, this.#spawn(plugin, ca)));
+      if (credential !== null) return credential;
+      // The output is not quoted, because it may hold a token.
+      throw buildLoginError(plugin, 'printed no ExecCredential in JSON with a token or a client certificate');
+    } catch (error) {
+      if (this.#streams !== undefined) this.#failure = { error, untilMs: performance.now() + FAILURE_CACHE_MS };
+      throw error;
+    }
+  }
+
+  #spawn(plugin: PluginConfig, ca: Buffer | undefined): ChildProcess {
+    const { command, args, env } = plugin.exec;
+    const isInteractive = this.#isInteractive(plugin);
+    return spawn(command, args ?? [], {
+      env: {
+        ...this.#environment,
+        ...Object.fromEntries((env ?? []).map(({ name, value }) => [name, value])),
+        KUBERNETES_EXEC_INFO: formatExecInfo(plugin, isInteractive, ca),
+      },
+      stdio: [isInteractive ? 'inherit' : 'ignore', 'pipe', this.#streams?.isTerminal.stderr ? 'inherit' : 'pipe'],
+      signal: this.#streams?.stop,
+    });
+  }
+
+  #isInteractive(plugin: PluginConfig): boolean {
+    const { interactiveMode } = plugin.exec;
+    if (this.#streams?.isTerminal.stdin) return interactiveMode !== 'Never';
+    if (interactiveMode !== 'Always') return false;
+    throw buildLoginError(plugin, 'needs a terminal on stdin, because its interactiveMode is Always');
+  }
+
+  /** Waits for the plugin, and returns its stdout. */
+  async #readOutput(plugin: PluginConfig, child: ChildProcess): Promise<string> {
+    let hiddenStderr = '';
+    child.stderr?.setEncoding('utf8').on('data', this.#streams?.err ?? ((chunk: string) => (hiddenStderr += chunk)));
+    const timeout = new AbortController();
+    const timer = hasTerminal(this.#streams) ? undefined : setTimeout(() => timeout.abort(), PLUGIN_TIMEOUT_MS);
+    this.#running = { child, sinceMs: performance.now() };
+    let problem: string;
+    try {
+      const stdout = await raceWithSignal(waitForExit(child), timeout.signal);
+      if (child.exitCode === 0) return stdout;
+      problem = describeExit(child);
+    } catch (error) {
+      problem = timeout.signal.aborted
+        ? `did not finish within ${PLUGIN_TIMEOUT_MS / 1_000} s, the limit without a terminal`
+        : describeSpawnError(plugin, error);
+      child.kill('SIGKILL');
+    } finally {
+      clearTimeout(timer);
+      this.#finishedMs = this.elapsedMs;
+      this.#running = null;
+    }
+    throw buildLoginError(plugin, problem, hiddenStderr);
+  }
+}
+
+function hasTerminal(streams: LoginStreams | undefined): boolean {
+  return streams !== undefined && (streams.isTerminal.stdin || streams.isTerminal.stderr);
+}
+
+/** Returns the stdout of a process once it has exited. Rejects if it can't be started. */
+async function waitForExit(child: ChildProcess): Promise<string> {
+  const closed = new Promise((resolve) => child.once('close', resolve));
+  const [stdout] = await Promise.all([child.stdout ? text(child.stdout) : '', once(child, 'exit')]);
+  if (child.exitCode !== 0) await Promise.race([closed, delay(STDERR_GRACE_MS)]);
+  return stdout;
+}
+
+function describeExit({ exitCode, signalCode }: ChildProcess): string {
+  return exitCode === null ? `was ended by ${signalCode}` : `exited with code ${exitCode}`;
+}
+
+function describeSpawnError({ exec: { installHint } }: PluginConfig, error: unknown): string {
+  const code = getErrorCode(error);
+  if (code === 'ABORT_ERR') return 'was interrupted';
+  if (code !== 'ENOENT') return `can't be run (${code})`;
+  return installHint ? `was not found. ${installHint}` : 'was not found';
+}
+
+function buildLoginError({ exec }: PluginConfig, problem: string, stderr = ''): ApiError {
+  const message = toSingleLine(`can't log in to the cluster: the credential plugin ${exec.command} ${problem}`);
+  return new ApiError('login', stderr.trim() === '' ? message : `${message}: ${redactSecrets(stderr)}`);
+}

@@ -1,0 +1,123 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { orApiError } from '../../../src/kubernetes/api/api.ts';
+import { connectKubernetes } from '../../../src/kubernetes/api/client.ts';
+import { untypedResource } from '../../../src/kubernetes/api/resources.ts';
+import { captureOutput } from '../../cli/capture-output.ts';
+import { CertificateAuthority } from '../../harness/network/certificates.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../../harness/processes/reaper.ts';
+import { until } from '../../harness/processes/until.ts';
+import { answerWith, FakeApiServer, object } from './fake-api-server.ts';
+
+const MAPS = untypedResource('/api/v1', 'configmaps', 'default');
+const MS = 3_000;
+const PRINT_TOKEN = `echo '{"status":{"token":"secret"}}'`;
+const authority = await CertificateAuthority.create();
+
+let directory: TemporaryDirectory;
+let server: FakeApiServer;
+
+beforeEach(async () => {
+  [directory, server] = await Promise.all([createTemporaryDirectory('login'), FakeApiServer.start(authority)]);
+  server.handle = answerWith(200, object('a', 1));
+});
+afterEach(async () => {
+  vi.useRealTimers();
+  await Promise.all([server.stop(), directory.remove()]);
+});
+
+/** Connects as a command without a terminal does. */
+async function connect(user: object) {
+  const access = await server.access(directory.path, user);
+  const api = await connectKubernetes({ ...access, environment: process.env, loginStreams: captureOutput().streams });
+  onTestFinished(() => api.close());
+  return api;
+}
+
+function buildPluginUser(script: string) {
+  return { exec: { command: 'sh', args: ['-c', `cd "$0"; ${script}`, directory.path] } };
+}
+
+/** Starts a request whose plugin waits for `approve`. Only the test moves the clock. */
+async function startSlowLogin(verb: 'get' | 'replace') {
+  const api = await connect(buildPluginUser(`until [ -e approved ]; do sleep 0.05; done; ${PRINT_TOKEN}`));
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  const outcome = orApiError(
+    verb === 'get' ? api.get(MAPS, 'a', MS) : api.replace(MAPS, object('a', 1), { timeoutMs: MS }),
+  );
+  await vi.advanceTimersByTimeAsync(0);
+  return { outcome, approve: () => writeFile(join(directory.path, 'approved'), '') };
+}
+
+test('the time of a login does not count against a read', async () => {
+  const { outcome, approve } = await startSlowLogin('get');
+  await vi.advanceTimersByTimeAsync(20_000);
+  await approve();
+  expect(await outcome).toEqual(object('a', 1));
+});
+
+test('a read still times out after a slow login', async () => {
+  const { outcome, approve } = await startSlowLogin('get');
+  await vi.advanceTimersByTimeAsync(20_000);
+  await Promise.all([new Promise((resolve) => (server.handle = resolve)), approve()]);
+  await vi.advanceTimersByTimeAsync(MS);
+  expect(await outcome).toMatchObject({ code: 'timeout' });
+});
+
+test('an update, which may hold a reservation, does not wait for a slow login', async () => {
+  const { outcome } = await startSlowLogin('replace');
+  await vi.advanceTimersByTimeAsync(MS);
+  expect(await outcome).toMatchObject({ code: 'login' });
+});
+
+test('a plugin has a time limit without a terminal', async () => {
+  const { outcome } = await startSlowLogin('get');
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(await outcome).toMatchObject({ code: 'login' });
+});
+
+test('closing the client ends its plugin', async () => {
+  const api = await connect(
+    buildPluginUser('trap "echo yes >ended; exit" TERM; echo yes >started; while [ -e started ]; do sleep 0.05; done'),
+  );
+  const login = api.logIn();
+  await until('the plugin runs', () => readFile(join(directory.path, 'started')));
+  api.close();
+  await login;
+  expect(await readFile(join(directory.path, 'ended'), 'utf8')).toBe('yes\n');
+});
+
+test('a login does not wait for a browser that keeps stderr open', async () => {
+  const api = await connect(buildPluginUser(`while [ -e kubeconfig ]; do sleep 0.1; done >/dev/null & ${PRINT_TOKEN}`));
+  expect(await api.get(MAPS, 'a', 60_000)).toEqual(object('a', 1));
+});
+
+test('the malformed output of a plugin is not quoted', async () => {
+  const api = await connect(buildPluginUser('echo s3cret'));
+  await expect(api.get(MAPS, 'a', MS)).rejects.toMatchObject({
+    code: 'login',
+    message: expect.not.stringContaining('s3cret'),
+  });
+});
+
+function buildOidcUser(expiresInSeconds: number) {
+  const parts = [{ alg: 'RS256' }, { exp: Date.now() / 1_000 + expiresInSeconds }, 'signature'];
+  const token = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+  const config = { 'id-token': token, 'refresh-token': 'once', 'client-id': 'kubectl', 'idp-issuer-url': server.url };
+  return { 'auth-provider': { name: 'oidc', config } };
+}
+
+test('an expired OIDC token is named, and its successor is used once kubectl has saved it', async () => {
+  const api = await connect(buildOidcUser(-60));
+  await expect(api.get(MAPS, 'a', MS)).rejects.toMatchObject({
+    code: 'login',
+    message: expect.stringMatching(/expired.*kubectl/),
+  });
+  const renewed = buildOidcUser(3_600);
+  await server.access(directory.path, renewed);
+  await api.get(MAPS, 'a', 60_000);
+  expect(server.requests).toMatchObject([
+    { headers: { authorization: `Bearer ${renewed['auth-provider'].config['id-token']}` } },
+  ]);
+});
