@@ -17,6 +17,7 @@ import { quoteForShell } from '../text/shell.ts';
 import { describeContext, pinContext, readContext } from './io/context.ts';
 import { checkCanKeep, findFile, keepFile, openSnapshot, readPassword } from './io/files.ts';
 import { Kubectl } from './io/kubectl.ts';
+import { KubectlLogin } from './io/login.ts';
 import { Pods, type PodsOptions } from './io/pods.ts';
 import type { Task } from './plan/next-step.ts';
 import type { LocalFile, Ports } from './run/ports.ts';
@@ -42,7 +43,7 @@ async function start(config: Config, { streams, environment }: CommandContext): 
     .toISOString()
     .replaceAll(/[-:]|\..*/g, '')
     .replace('T', '-')}-${randomInt(32_768)}`;
-  const login = config.passwordFile === null ? '' : `${config.user}:${await readPassword(config.passwordFile)}`;
+  const login = await readEtcdLogin(config);
   if (config.from !== null) await checkCanKeep(config.save ?? id);
   const snapshot = config.snapshot === null ? null : await openSnapshot(config.snapshot);
   const task = getTask(config, snapshot);
@@ -56,6 +57,7 @@ async function start(config: Config, { streams, environment }: CommandContext): 
 
   const kubectl = new Kubectl(command, { ...current, namespace }, config.name, streams.stop);
   if (config.logsRequests) kubectl.log = streams.err;
+  if (current.mayRunPlugin) kubectl.login = await KubectlLogin.start(command, streams);
   const temporaryFolder = await mkdtemp(join(tmpdir(), 'etcd-guard-restore-'));
   const ports = createPorts(kubectl, { ...config, run: id, task, login, temporaryFolder, say }, streams);
   const flags = [...command.slice(program.length), '-n', namespace];
@@ -64,6 +66,11 @@ async function start(config: Config, { streams, environment }: CommandContext): 
     formatCommand: (...options: readonly string[]) => formatOwnCommand(config, program, [...flags, ...options]),
   };
   return run({ ...config, ...printed, run: id, namespace, task, snapshot }, ports);
+}
+
+/** Returns USER:PASSWORD, or an empty string if there is no password. */
+async function readEtcdLogin({ user, passwordFile }: Config): Promise<string> {
+  return passwordFile === null ? '' : `${user}:${await readPassword(passwordFile)}`;
 }
 
 function formatWords(words: readonly string[]): string {

@@ -17,6 +17,8 @@ export interface KubectlContext {
   readonly name: string;
   readonly server: string;
   readonly namespace: string;
+  /** Set if kubectl may run a credential plugin. */
+  readonly mayRunPlugin?: true;
 }
 
 const SERVER_FLAG = /^(?:-s|--server|--cluster)(?:=|$)/;
@@ -32,17 +34,18 @@ export async function readContext(
 ): Promise<KubectlContext> {
   const readConfig = (...args: readonly string[]): Promise<string> =>
     runProcess([...command, 'config', ...args], { input: '', read: text, signal });
-  const query = String.raw`jsonpath={.current-context}{"\n"}{.clusters[0].cluster.server}{"\n"}{.contexts[0].context.namespace}`;
+  const query = String.raw`jsonpath={.current-context}{"\n"}{.clusters[0].cluster.server}{"\n"}{.contexts[0].context.namespace}{"\n"}{.users[0].user.exec.command}`;
   const output = await readConfig('view', '--minify', '-o', query).catch((error: unknown) => {
     if (!(error instanceof ProcessError)) throw error;
     if (error.message.includes('current-context must exist')) return '';
     throw buildKubeconfigError(error.message.replace(/^error: /, ''));
   });
-  const [name = '', server = '', namespace = ''] = output.split('\n');
-  if (server !== '' || namesServer(command, environment)) return { name, server, namespace };
+  const context = parseContext(output, command);
+  const { name, server } = context;
+  if (server !== '' || namesServer(command, environment)) return context;
   if (isInPod(environment, serviceAccountDirectory)) {
     const [flag] = command.flatMap((word) => IGNORES_SERVICE_ACCOUNT.exec(word) ?? []);
-    if (flag === undefined) return { name, server, namespace };
+    if (flag === undefined) return context;
     throw new ExpectedError(
       `with ${flag}, kubectl ignores this pod's service account: leave that option out, or ${KUBECONFIG_HINT}`,
     );
@@ -50,6 +53,13 @@ export async function readContext(
   if (name !== '') throw buildKubeconfigError(`its context '${name}' has no server; ${KUBECONFIG_HINT}`);
   const names = (await readConfig('get-contexts', '-o', 'name')).split('\n').filter((line) => line !== '');
   throw buildKubeconfigError(describeNoCurrentContext(names, { hasContextOption: true }));
+}
+
+function parseContext(output: string, command: readonly string[]): KubectlContext {
+  const [name = '', server = '', namespace = '', plugin = ''] = output.split('\n');
+  // `config view` shows the context's user, even if --user selects another.
+  const mayRunPlugin = plugin !== '' || command.some((word) => /^--user(?:=|$)/.test(word));
+  return { name, server, namespace, ...(mayRunPlugin && { mayRunPlugin }) };
 }
 
 /** True if kubectl gets its server from somewhere other than the current context. */

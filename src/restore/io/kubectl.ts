@@ -8,6 +8,7 @@ import { IMAGE_ANNOTATION, type Annotations } from '../plan/record.ts';
 import type { Node, PersistentVolume } from '../plan/unreachable.ts';
 import type { Kubernetes } from '../run/ports.ts';
 import type { KubectlContext } from './context.ts';
+import { TIMEOUT_WITH_LOGIN, type KubectlLogin } from './login.ts';
 import { ProcessError, runProcess, type ProcessOptions } from './process.ts';
 
 const BATCH_MS = 100;
@@ -25,6 +26,8 @@ export class Kubectl implements Kubernetes {
   /** Aborts each call. */
   signal: AbortSignal;
   log?: (line: string) => void;
+  /** Set if the user has a credential plugin. */
+  login?: KubectlLogin;
   readonly #command: readonly string[];
   readonly #context: KubectlContext;
   readonly #statefulSet: string;
@@ -43,10 +46,9 @@ export class Kubectl implements Kubernetes {
   stream<T>(args: readonly string[], options: ProcessOptions<T>): Promise<T> {
     // Log only the first arguments. Later ones may contain a pod's environment variables, including passwords.
     this.log?.(`kubectl ${args.slice(0, 3).join(' ')}\n`);
-    return runProcess([...this.#command, ...args], {
-      ...options,
-      signal: AbortSignal.any([this.signal, options.signal]),
-    });
+    const command = [...this.#command, ...args];
+    const abortable = { ...options, signal: AbortSignal.any([this.signal, options.signal]) };
+    return this.login?.run(command, abortable) ?? runProcess(command, abortable);
   }
 
   async run(args: readonly string[], body?: object): Promise<string> {
@@ -55,6 +57,7 @@ export class Kubectl implements Kubernetes {
       return await this.stream(args, { input: JSON.stringify(body) ?? '', read: text, signal });
     } catch (error) {
       if (!signal.aborted) throw error;
+      if (this.login !== undefined) throw new ExpectedError(TIMEOUT_WITH_LOGIN);
       throw new ExpectedError('the API server has not answered for two minutes. Check your connection to the cluster');
     }
   }

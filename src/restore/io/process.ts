@@ -1,7 +1,6 @@
 import { spawn } from 'node:child_process';
 import { Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
-import { pipeline } from 'node:stream/promises';
+import { finished, pipeline } from 'node:stream/promises';
 import { onAbort, raceWithSignal } from '../../concurrency/abort.ts';
 import { ExpectedError, getErrorCode } from '../../text/error.ts';
 import { truncateLine } from '../../text/sanitize.ts';
@@ -9,16 +8,20 @@ import { truncateLine } from '../../text/sanitize.ts';
 export class ProcessError extends ExpectedError {
   override readonly name = 'ProcessError';
   readonly exitCode: number | null;
+  readonly stderr: string;
 
   constructor(exitCode: number | null, stderr: string) {
     const lines = stderr.split('\n').filter((line) => !/^(command terminated|Warning:|[EIW]\d{4} )/.test(line));
     super(truncateLine(lines.join(' '), 600) || `exit code ${exitCode}`);
     this.exitCode = exitCode;
+    this.stderr = stderr;
   }
 }
 
 export interface ProcessOptions<T> {
-  readonly input: string | AsyncIterable<Buffer>;
+  /** With null, the program inherits our stdin. */
+  readonly input: string | AsyncIterable<Buffer> | null;
+  readonly onStderr?: (chunk: string) => void;
   readonly read: (output: Readable) => Promise<T>;
   readonly signal: AbortSignal;
 }
@@ -26,15 +29,15 @@ export interface ProcessOptions<T> {
 /** Runs a program, and streams to and from it. */
 export async function runProcess<T>(
   [program = '', ...args]: readonly string[],
-  { input, read, signal }: ProcessOptions<T>,
+  { input, read, signal, onStderr }: ProcessOptions<T>,
 ): Promise<T> {
   signal.throwIfAborted();
-  const child = spawn(program, args);
+  const child = input === null ? spawn(program, args, { stdio: ['inherit', 'pipe', 'pipe'] }) : spawn(program, args);
   const ended = new Promise<number | Error | null>((resolve) => child.once('exit', resolve).once('error', resolve));
-  const stderr = text(child.stderr).catch(() => '');
+  const stderr = readStderr(child.stderr, onStderr);
   const unsubscribe = onAbort([signal], () => child.kill());
   // Ignore write errors. If the process stops reading its input, its exit code gives the reason.
-  pipeline(Readable.from(input), child.stdin).catch(() => undefined);
+  if (child.stdin !== null) pipeline(Readable.from(input ?? ''), child.stdin).catch(() => undefined);
   const finish = async (): Promise<T> => {
     const result = await read(child.stdout);
     const code = await ended;
@@ -50,4 +53,14 @@ export async function runProcess<T>(
     child.stdout.destroy();
     child.kill();
   }
+}
+
+async function readStderr(stream: Readable, onChunk: ((chunk: string) => void) | undefined): Promise<string> {
+  let text = '';
+  stream.setEncoding('utf8').on('data', (chunk: string) => {
+    text += chunk;
+    onChunk?.(chunk);
+  });
+  await finished(stream).catch(() => undefined);
+  return text;
 }

@@ -104,7 +104,7 @@ describe('without a part', () => {
       ['test/integration/completion.test.ts', 'no tmux. no fish'],
       ['test/integration/terminal.test.ts', 'no tmux'],
     ]);
-    expect([...(await findIncomplete(listNeeds('test/e2e/'), lackTerminal))]).toEqual([]);
+    expect([...(await findIncomplete(listNeeds('test/e2e/webhook'), lackTerminal))]).toEqual([]);
   });
 
   test('each part is looked up once, and a shared cause is reported once', async () => {

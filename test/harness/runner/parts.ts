@@ -58,6 +58,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/control-plane.test.ts': CONTROLLERS,
   'test/e2e/controllers.test.ts': CONTROLLERS,
   'test/e2e/crd.test.ts': KUBERNETES,
+  'test/e2e/credential-plugins.test.ts': [...KUBERNETES, 'tmux'],
   'test/e2e/data-evidence.test.ts': CONTROLLERS,
   'test/e2e/deletion-policy.test.ts': [...CONTROLLERS, 'helm'],
   'test/e2e/deploy.test.ts': [...CONTROLLERS, 'current kubectl'],
