@@ -30,6 +30,9 @@ RUN node node_modules/rolldown/bin/cli.mjs --config rolldown.config.ts
 # etcd-guard for kubectl exec: with less of the container's memory than the guard beside it, and without env,
 # which the image does not have.
 RUN printf '%s\n' '#!/usr/local/bin/node --max-old-space-size-percentage=25' 'import("/app/dist/main.js");' >etcd-guard
+# COPY keeps the checkout's file modes. After a clone with umask 027, the image's user could not read these files.
+COPY LICENSE ./
+RUN mkdir app && cp -R LICENSE package.json dist app && chmod -R u=rwX,go=rX app
 
 FROM ${NODE_IMAGE} AS node
 
@@ -45,8 +48,7 @@ LABEL org.opencontainers.image.title="etcd-guard" \
   org.opencontainers.image.revision="${REVISION}" \
   org.opencontainers.image.created="${CREATED}"
 COPY --from=node ${NODE_BINARY} /usr/local/bin/node
-COPY LICENSE package.json /app/
-COPY --from=build /build/dist /app/dist
+COPY --from=build /build/app /app
 COPY --from=build --chmod=755 /build/etcd-guard /usr/local/bin/etcd-guard
 # deploy/webhook/node.env says why.
 ENV NODE_ENV=production \

@@ -22,7 +22,7 @@ setup_node
 scratch="$(mktemp -d)"
 trap 'rm -rf "$scratch"' EXIT
 context="$scratch/context" content="${1:-$scratch/content}"
-mkdir -p "$context" "$content/app" "$content/bin"
+mkdir -p "$context" "$content/bin"
 
 # .dockerignore excludes everything, and then includes single names.
 sed -n 's/^!//p' "$root/.dockerignore" | tar -C "$root" -cf - -T - | tar -C "$context" -xf -
@@ -35,8 +35,7 @@ while read -r command; do
   (cd "$context" && bash -euc "$command") >&2
 done <"$scratch/commands"
 
-cp -R "$context/dist" "$content/app/dist"
-cp "$root/LICENSE" "$root/package.json" "$content/app/"
+cp -Rp "$context/app" "$content/"
 install -m 755 "$context/etcd-guard" "$content/bin/etcd-guard"
 
 plain="$(tar -C "$content" -cf - app bin | wc -c)"

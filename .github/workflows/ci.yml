@@ -60,7 +60,7 @@ jobs:
         uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/etcd-guard
-          key: programs-${{ runner.os }}-${{ runner.arch }}-${{ matrix.tier }}-${{ strategy.job-index }}-${{ hashFiles('scripts/*.sh', 'scripts/lib/*.sh', 'test/harness/programs/*.ts') }}
+          key: programs-${{ runner.os }}-${{ runner.arch }}-${{ matrix.tier }}-${{ strategy.job-index }}-${{ hashFiles('Dockerfile', 'scripts/*.sh', 'scripts/lib/*.sh', 'test/harness/programs/*.ts') }}
       # promtool comes with prometheus, whose service would only take a port.
       - name: Install what scripts/test.sh may not install without root
         run: |
@@ -127,6 +127,8 @@ jobs:
           persist-credentials: false
       - name: Build it, and run it as far as it runs without a cluster
         run: |
+          # The file modes of a clone with umask 077.
+          chmod -R go= .
           docker buildx build --load --provenance=false --tag etcd-guard:ci .
           docker run --rm --read-only --cap-drop=ALL etcd-guard:ci --version
           docker run --rm --read-only --cap-drop=ALL --entrypoint etcd-guard etcd-guard:ci --version

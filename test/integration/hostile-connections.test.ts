@@ -4,6 +4,7 @@ import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'n
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
 import { readContainerEnvironment } from '../harness/processes/container-environment.ts';
+import { findImageNode } from '../harness/programs/image-node.ts';
 import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard/guard-process.ts';
 import { until } from '../harness/processes/until.ts';
 
@@ -36,6 +37,7 @@ beforeAll(async () => {
   guard = await startGuard({
     program: inject('program'),
     guards: GUARDS,
+    node: await findImageNode(),
     env: readContainerEnvironment(),
   });
 });

@@ -1,8 +1,8 @@
 import { execa } from 'execa';
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { expect, inject, test } from 'vitest';
 import { z } from 'zod';
+import { readContainerNodeFlags } from '../harness/processes/container-environment.ts';
+import { findImageNode } from '../harness/programs/image-node.ts';
 
 /** Counts what makes Intl read its tables, and says at the end what Node has loaded. */
 const HOOK = `
@@ -24,20 +24,12 @@ const HOOK = `
 
 const loadedSchema = z.object({ intl: z.int(), modules: z.array(z.string()) });
 
-/** What the image gives to Node itself; a Node that does not know one of them ends at once. */
-async function readImageArguments(): Promise<readonly string[]> {
-  const dockerfile = await readFile(join(import.meta.dirname, '../../Dockerfile'), 'utf8');
-  const [, words = '[]'] = /^ENTRYPOINT (\[.*\])$/m.exec(dockerfile) ?? [];
-  const [, ...rest] = z.array(z.string()).min(2).parse(JSON.parse(words));
-  return rest.filter((word) => word.startsWith('--'));
-}
-
 test('serve, started as in the image, does not load the Intl data', async () => {
   const hook = `data:text/javascript,${encodeURIComponent(HOOK)}`;
   const files = ['--guards=/nowhere/guards.yaml', '--tls-cert=/nowhere/crt', '--tls-key=/nowhere/key'];
-  const own = [...(await readImageArguments()), '--import', hook];
+  const own = [...readContainerNodeFlags(), '--import', hook];
   const args = [...own, inject('program'), 'serve', ...files];
-  const { stderr } = await execa(process.execPath, args, { reject: false, timeout: 30_000 });
+  const { stderr } = await execa(await findImageNode(), args, { reject: false, timeout: 30_000 });
   // It ends because of its files once all is loaded that it starts with.
   expect(stderr).toContain("/nowhere/guards.yaml: can't be read");
   const loaded = loadedSchema.parse(JSON.parse(stderr.split('\n').at(-1) ?? ''));

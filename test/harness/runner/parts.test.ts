@@ -19,6 +19,7 @@ const PART_PATTERNS: readonly (readonly [RegExp, string])[] = [
   [/\bfindHelmBinary\(/, 'helm'],
   [/^import \{[^}]*\bHELM_MAJORS\b/m, 'helm 3'],
   [/^import \{[^}]*\bHELM_MAJORS\b/m, 'helm 4'],
+  [/\bfindImageNode\(/, 'image Node'],
   [/\bfindLoginEtcd\(/, 'login etcd'],
   [/\bfindNewerEtcd\(/, 'newer etcd'],
   [/\bfindOtherNode\(/, 'other Nodes'],
@@ -85,6 +86,7 @@ describe('the table of parts', () => {
     // These tests build their own PATH from programs that every system has.
     expect([...new Set(unnamed)]).toEqual([
       'test/integration/deploy-scripts.test.ts',
+      'test/integration/download.test.ts',
       'test/integration/prometheus-script.test.ts',
     ]);
   });

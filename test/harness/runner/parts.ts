@@ -3,6 +3,7 @@ import { parseCLI } from 'vitest/node';
 import { findCurrentKubectl } from '../programs/current-kubectl.ts';
 import { requireHistory } from '../programs/earlier-program.ts';
 import { findHelmBinary } from '../programs/helm.ts';
+import { findImageNode } from '../programs/image-node.ts';
 import { findKubernetesBinaries } from '../programs/kubernetes-binaries.ts';
 import { findLoginEtcd } from '../programs/login-etcd.ts';
 import { findNewerEtcd } from '../programs/newer-etcd.ts';
@@ -23,6 +24,7 @@ const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
   helm: findHelmBinary,
   'helm 3': () => findHelmBinary(3),
   'helm 4': () => findHelmBinary(4),
+  'image Node': findImageNode,
   'login etcd': findLoginEtcd,
   'newer etcd': findNewerEtcd,
   'other Nodes': () => Promise.all([findOtherNode(20), findOtherNode(22), findOtherNode(26)]),
@@ -122,7 +124,10 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/etcd-upgrade.test.ts': [...ETCD, 'newer etcd'],
   'test/integration/fake-etcd.test.ts': ETCD,
   'test/integration/harness.test.ts': [...ETCD, 'promtool', 'strace'],
+  'test/integration/hostile-connections.test.ts': ['image Node'],
+  'test/integration/image.test.ts': ['image Node', 'linux'],
   'test/integration/kube-prometheus-stack.test.ts': ['current kubectl', 'helm'],
+  'test/integration/loaded-at-start.test.ts': ['image Node'],
   'test/integration/manifest-schemas.test.ts': ['current kubectl'],
   'test/integration/no-cluster.test.ts': ['current kubectl', 'helm', 'openssl'],
   'test/integration/node-releases.test.ts': ['other Nodes'],
