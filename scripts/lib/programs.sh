@@ -44,8 +44,9 @@ programs_run() {
 # anywhere below it, renames it to $programs/NAME in one step, so concurrent runs are safe. Otherwise prints the
 # cause, as COMMAND must. Runs in a subshell, to limit the trap.
 programs_keep() (
-  local name="$1" names="$2" part program
+  local name="$1" names="$2" program
   shift 2
+  # `part` is not local, because bash 3.2 drops local variables before it runs the trap.
   mkdir -p "$programs" && part="$(mktemp -d "$programs/part.XXXXXX")" || { echo "$programs can't be written"; exit 1; }
   trap 'rm -rf "$part"' EXIT
   cd "$part" && "$@" || exit 1
@@ -80,10 +81,21 @@ programs_from_digest() {
   fi >checksum && [ "$(cut -d ' ' -f 1 checksum)" = "$digest" ] ||
     { echo "$1/$2 does not match its published checksum"; return 1; }
   case "$2" in
-    *.tar.gz | *.tar.xz) tar -xf "$2" && rm "$2" ;;
-    *.zip) unzip -q "$2" && rm "$2" ;;
+    *.tar.gz) programs_unpack "$2" gzip tar -xf ;;
+    *.tar.xz) programs_unpack "$2" xz tar -xf ;;
+    *.zip) programs_unpack "$2" unzip unzip -q ;;
     *) chmod 755 "$2" ;;
   esac
+}
+
+# programs_unpack FILE DECOMPRESSOR COMMAND...: unpacks the file with the command and removes it, or prints why not.
+programs_unpack() {
+  local said
+  said="$("${@:3}" "$1" 2>&1)" && rm "$1" && return
+  # Checked only after a failure, because some versions of tar decompress by themselves.
+  command -v "$2" >/dev/null || said="$2 is not installed"
+  echo "$1 can't be unpacked (${said%%$'\n'*})"
+  return 1
 }
 
 # programs_fetch URL FILE: downloads the URL, and fails within seconds if there is no network.
@@ -91,9 +103,20 @@ programs_fetch() {
   local said
   if command -v curl >/dev/null; then
     said="$(curl -fsSL --connect-timeout 4 --speed-limit "$programs_slowest" --speed-time 15 -o "$2" "$1" 2>&1)"
-  else
+  elif command -v wget >/dev/null; then
     said="$(wget -nv --tries=1 --dns-timeout=4 --connect-timeout=4 --read-timeout=15 -O "$2" "$1" 2>&1)"
+  else
+    said="$(programs_fetch_with_node "$1" "$2" 2>&1)"
   fi || { echo "$1 can't be downloaded ($said)"; return 1; }
+}
+
+programs_fetch_with_node() {
+  local PATH="${root:?}/node_modules/.bin:$PATH"
+  # The machine's own Node may be too old for TypeScript and for proxies.
+  [ -x "$root/node_modules/.bin/node" ] || setup_node || return
+  # Trusts the same CAs as curl, because a company's proxy may sign with its own.
+  NODE_EXTRA_CA_CERTS="${NODE_EXTRA_CA_CERTS:-${CURL_CA_BUNDLE:-${SSL_CERT_FILE:-}}}" \
+    node --use-system-ca "$root/scripts/download.ts" "$1" "$2" "$programs_slowest"
 }
 
 programs_from_conda() {
