@@ -47,7 +47,11 @@ const PROCESSES = {
   globalSetup: ['test/harness/runner/built-program.ts'],
   // Loading the harness anew takes seconds of processor time for each file.
   isolate: false,
-  setupFiles: ['test/harness/runner/between-files.ts', 'test/harness/runner/explain-failures.ts'],
+  setupFiles: [
+    'test/harness/runner/bare-path.ts',
+    'test/harness/runner/between-files.ts',
+    'test/harness/runner/explain-failures.ts',
+  ],
   // Dozens of Go programs share the CPUs. With these settings, they spend less on idle threads and garbage collection.
   env: { GOMAXPROCS: '1', GOGC: '400' },
   // More workers would overload the processors and cause etcd elections that no test expects.

@@ -37,6 +37,9 @@
 #
 # The last line counts the tests. With CI set, a missing program is a failure. Without CI, the tests
 # that need it are left out, each with a notice.
+#
+# With CI set on Debian or Ubuntu, check, unit, model, main and demo get a bare PATH: a base system, Node, npm and the
+# programs that these scripts fetch. So they fail if they need more than the README asks for.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
@@ -45,6 +48,8 @@ cd "$root"
 . scripts/lib/setup.sh
 # shellcheck source=scripts/lib/etcd.sh
 . scripts/lib/etcd.sh
+# shellcheck source=scripts/lib/bare-path.sh
+. scripts/lib/bare-path.sh
 
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; }
 
@@ -93,7 +98,9 @@ export TEST_TIER="${tier:-nightly}"
 
 runs() { case "$parts " in *" $1 "*) ;; *) return 1 ;; esac; }
 
+reporters=(--reporter=default)
 if [ ! -t 1 ]; then
+  reporters=(--reporter=minimal --reporter=./test/harness/runner/progress-reporter.ts)
   export NO_COLOR=1
   unset FORCE_COLOR
 fi
@@ -171,6 +178,12 @@ run_step() {
   fi
 }
 
+# with_bare_path COMMAND...: runs the command or function with the bare PATH, if this run has one.
+with_bare_path() {
+  local -x PATH="${BARE_PATH:-$PATH}"
+  "$@"
+}
+
 # start_in_background PART: starts the part in a background process group, and saves its output and counts for `join`.
 start_in_background() {
   # Otherwise a part that crashes would get the counts of the previous one.
@@ -208,7 +221,7 @@ run_suite() {
   log="$logs/${name// /-}.log"
   report="${log%.log}.json"
   print_heading "$name"
-  vitest run "$@" --reporter=default --reporter=json --outputFile.json="$report" \
+  vitest run "$@" "${reporters[@]}" --reporter=json --outputFile.json="$report" \
     --reporter=./test/harness/runner/measuring-reporter.ts --outputFile.measurements="${log%.log}.measured" \
     ${shard:+--shard="$shard"} </dev/null 2>&1 | tee "$log" || code=1
   counts="$(count "$report" "$code" 2>>"$log" || echo '0 1')"
@@ -253,7 +266,7 @@ list_shell_scripts() {
 run_check() {
   local shellcheck
   print_heading check
-  run_step format oxfmt --check
+  run_step format with_bare_path oxfmt --check
   if shellcheck="$(scripts/shellcheck.sh)"; then
     # shellcheck disable=SC2046  # our own file names hold no blanks
     run_step 'shell scripts' env -u SHELLCHECK_OPTS "$shellcheck" $(list_shell_scripts)
@@ -262,10 +275,10 @@ run_check() {
     leave_out 'shell scripts'
   fi
   # By default four checkers repeat much of each other's work, on cores that the tests need.
-  run_step types node --run types -- --checkers 1
+  run_step types with_bare_path node --run types -- --checkers 1
   # Lint comes last, because it can use every core if the tests end first.
   # oxlint takes CI for a terminal with colours.
-  run_step lint env -u CI node --run lint
+  run_step lint with_bare_path env -u CI node --run lint
 }
 
 # Some registries have no audit endpoint, which is no failure here. The workflow in .github
@@ -312,11 +325,11 @@ run_chaos() {
 run_demo() {
   print_heading demo
   if [ -n "${KUBEBUILDER_ASSETS:-}" ]; then
-    run_step 'demo with Kubernetes' run_demo_with_kubernetes
+    run_step 'demo with Kubernetes' with_bare_path run_demo_with_kubernetes
   else
     leave_out 'demo with Kubernetes'
   fi
-  run_step 'demo without Kubernetes' scripts/demo.sh --no-kubernetes
+  run_step 'demo without Kubernetes' with_bare_path scripts/demo.sh --no-kubernetes
 }
 
 # The demo falls back to running without Kubernetes, so check that it really used kubectl. The same goes
@@ -355,6 +368,13 @@ needs_kubernetes() { runs main || runs e2e || runs oldest || runs chaos || runs 
 needs_processes() { runs integration || needs_kubernetes; }
 
 setup_node || { failed=1; exit 1; }
+if [ -n "${CI:-}" ] && [ -e /etc/debian_version ]; then
+  bare_path_create "$logs/bin"
+  # test/harness/runner/bare-path.ts applies it to the files of `main` when they run as a part of `e2e`.
+  export BARE_PATH="$root/node_modules/.bin:$logs/bin"
+else
+  unset BARE_PATH
+fi
 # The checks need none of the programs below, so they run during the downloads.
 if runs check; then start_in_background check; fi
 # Unpacking the oldest Kubernetes is slow, so it happens in the background.
@@ -378,6 +398,9 @@ if { runs integration || runs e2e; } && [ "$TEST_TIER" = nightly ]; then
 fi
 if runs integration || runs e2e || runs cluster; then setup_programs jq || report_missing jq; fi
 if runs integration; then setup_programs busybox || report_missing busybox; fi
+if runs integration && [ "$programs_system" = linux ]; then
+  scripts/image-node.sh >/dev/null || report_missing "the image's Node"
+fi
 if runs integration || runs e2e || runs chaos; then setup_programs strace || report_missing strace; fi
 # The API server also uses the newer etcd, as its store.
 if needs_processes; then provide NEWER_ETCD scripts/newer-etcd.sh 'a newer etcd'; fi
@@ -395,6 +418,13 @@ if runs oldest; then
   wait "$fetching" || report_missing 'the oldest Kubernetes (scripts/kubernetes.sh --oldest says why)'
 fi
 
+if [ -n "${BARE_PATH:-}" ]; then
+  # Fetched now, because the bare PATH has no conda to fall back on.
+  if runs main || runs e2e; then scripts/helm.sh >/dev/null || report_missing 'Helm (scripts/helm.sh says why)'; fi
+  # The scripts would fetch these too, unless the machine has them.
+  bare_path_add "$logs/bin" etcd etcdctl helm prometheus
+fi
+
 run_chaos_and_demo() {
   run_chaos
   if runs demo; then run_demo; fi
@@ -407,14 +437,14 @@ if runs chaos; then
   start_in_background chaos_and_demo
 fi
 if runs demo && ! runs chaos; then run_demo; fi
-run_projects unit model
+with_bare_path run_projects unit model
 if runs chaos; then join; fi
 if runs naive && ! runs model; then run_suite naive --project=model /naive.test.ts; fi
 # Checks that are still running must not slow etcd down.
 [ -z "$background_pid" ] || renice -n 19 -g "$background_pid" >/dev/null 2>&1 || true
 if runs main && ! runs e2e; then
   # shellcheck disable=SC2046  # our own file names hold no blanks
-  run_suite main --project=e2e $(node -p 'require("./test/harness/runner/tier.ts").MAIN_FILES.join(" ")')
+  with_bare_path run_suite main --project=e2e $(node -p 'require("./test/harness/runner/tier.ts").MAIN_FILES.join(" ")')
 fi
 run_projects integration e2e oldest
 [ -z "$background_pid" ] || join
