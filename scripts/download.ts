@@ -38,6 +38,10 @@ async function createAgent(url: URL): Promise<http.Agent> {
     const { SocksAgent } = await import('../src/kubernetes/api/socks-agent.ts');
     return new SocksAgent(proxy);
   }
+  // An older Node would silently bypass the proxy.
+  if (proxy !== undefined && !process.allowedNodeEnvironmentFlags.has('--use-env-proxy')) {
+    fail(`${process.version} can't use a proxy; install curl, or Node 22.21 or newer`);
+  }
   const options = { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } };
   return url.protocol === 'https:' ? new https.Agent(options) : new http.Agent(options);
 }
