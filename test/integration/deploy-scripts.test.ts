@@ -227,3 +227,12 @@ describe('scripts/release-bases.sh', () => {
     });
   });
 });
+
+test('scripts/uninstall.sh needs kubectl, except for a dry run', async () => {
+  const options = { cwd: ROOT, env: { KUBECTL: 'absent-kubectl' }, reject: false };
+  expect(await execa('scripts/uninstall.sh', ['--dry-run'], options)).toMatchObject({ exitCode: 0, stderr: '' });
+  expect(await execa('scripts/uninstall.sh', options)).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining('absent-kubectl is not installed'),
+  });
+});
