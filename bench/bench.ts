@@ -1,6 +1,9 @@
+import { buildEarlierProgram } from '../test/harness/programs/earlier-program.ts';
+import { LATEST_RELEASE } from '../test/harness/programs/releases.ts';
 import { buildProgram } from '../test/harness/runner/built-program.ts';
 import type { Options } from './options.ts';
 import type { Processors } from './placement.ts';
+import type { ByVersion } from './versions.ts';
 import { ETCD_TIMES, setStage, SHOTS, type Stage } from './stage.ts';
 
 /** What the parts share. */
@@ -34,6 +37,11 @@ export class Bench {
     if (this.#built === null) this.reportProgress('building');
     this.#built ??= buildProgram();
     return (await this.#built).program;
+  }
+
+  /** Returns the path of main.js for this checkout and for its baseline, the latest release. */
+  async getPrograms(): Promise<ByVersion<string>> {
+    return { current: await this.getProgram(), released: await buildEarlierProgram(LATEST_RELEASE) };
   }
 
   /** Creates a separate stage for one part, which has to stop it. */

@@ -9,9 +9,9 @@ export interface Target {
 }
 
 /** A request with its headers, ready to be sent. */
-export function buildPost(body: Buffer): Buffer {
+export function buildPost(body: Buffer, timeoutSeconds = 10): Buffer {
   const head = [
-    'POST /validate?timeout=10s HTTP/1.1',
+    `POST /validate?timeout=${timeoutSeconds}s HTTP/1.1`,
     'Host: etcd-guard.default.svc',
     'User-Agent: kube-apiserver-admission',
     'Accept: application/json, */*',

@@ -29,6 +29,10 @@ export interface Growth {
 
 const START_MS = 60_000;
 const READY_MS = 60_000;
+/** Status and MemberList for each of three members. */
+const CALLS_PER_CHECK = 6;
+/** A replica aims at five, and spreads them at random. */
+const MAX_CHECKS_PER_SECOND = 7;
 
 interface GrowthOptions {
   readonly guards: number;
@@ -119,15 +123,15 @@ async function measureReviews(
   };
 }
 
-/** The targets: memory with a thousand guards, and processor time with none of them asked about. */
+/** The targets: memory with a thousand guards, and the work with none of them asked about. */
 export function buildGrowthRows(measured: readonly Growth[], where: string): readonly Row[] {
   const thousand = measured.filter(({ guards }) => guards === 1_000);
-  return thousand.flatMap(({ idlePercent, afterLoadMiB }) => [
-    atMost(10, {
-      what: `Percent of one CPU when idle, with 1,000 EtcdGuards ${where}`,
-      measured: `${idlePercent.toFixed(2)} %`,
-      against: 'without reviews',
-      figure: idlePercent,
+  return thousand.flatMap(({ idlePercent, etcdCallsPerMinute, afterLoadMiB }) => [
+    atMost(MAX_CHECKS_PER_SECOND, {
+      what: `Checks of etcd per second when idle, with 1,000 EtcdGuards ${where}`,
+      measured: `${etcdCallsPerMinute.toFixed(0)} calls/min`,
+      against: `${idlePercent.toFixed(2)} % of one CPU`,
+      figure: etcdCallsPerMinute / 60 / CALLS_PER_CHECK,
     }),
     atMost(250, {
       what: `Memory in MiB after load, with 1,000 EtcdGuards ${where}`,

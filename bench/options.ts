@@ -28,6 +28,11 @@ export interface Lengths {
   readonly clusterSteadyMs: number;
   /** Real changes of each kind, one by one. */
   readonly deletes: number;
+  /** How often single reviews, and each kind of drain, are measured with both this checkout and the latest release. */
+  readonly reviewPairs: number;
+  readonly drainPairs: number;
+  /** `overload`: the numbers of etcd clusters. With 0 pairs, only this checkout is measured, once. */
+  readonly fleets: readonly { readonly clusters: number; readonly pairs: number }[];
   readonly hangs: number;
 }
 
@@ -61,6 +66,13 @@ const FULL: Lengths = {
   steadyMs: 10_000,
   clusterSteadyMs: 30_000,
   deletes: 50,
+  reviewPairs: 16,
+  drainPairs: 4,
+  fleets: [
+    { clusters: 20, pairs: 3 },
+    { clusters: 110, pairs: 1 },
+    { clusters: 300, pairs: 0 },
+  ],
   hangs: 2,
 };
 
@@ -82,6 +94,12 @@ const QUICK: Lengths = {
   steadyMs: 1_000,
   clusterSteadyMs: 10_000,
   deletes: 20,
+  reviewPairs: 12,
+  drainPairs: 3,
+  fleets: [
+    { clusters: 20, pairs: 3 },
+    { clusters: 110, pairs: 1 },
+  ],
   hangs: 1,
 };
 

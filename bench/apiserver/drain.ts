@@ -1,17 +1,18 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { readCpuRequestMillicores } from '../../test/harness/processes/container-environment.ts';
 import { starveProcess } from '../../test/harness/processes/starved-process.ts';
+import type { Bench } from '../bench.ts';
 import { countCalls, resumeBackgroundWork, stopBackgroundWork, sumMetric } from '../counters.ts';
 import { readProcessorMs } from '../process-figures.ts';
 import { atMost, formatMs, noTarget, none, type PartResult } from '../result.ts';
 import { median } from '../statistics.ts';
-import { AUTO, type Installation } from './installation.ts';
+import { interleave, noSlower, type ByVersion } from '../versions.ts';
+import type { Installation } from './installation.ts';
+import { AUTO } from './namespaces.ts';
 import { Pod } from './pod.ts';
 
 /** The most pods that a kubelet runs by default. `kubectl drain` evicts them all at once. */
 const PODS_OF_A_NODE = 110;
-/** Half of the time for which the API server waits. */
-const BURST_TARGET_SECONDS = 5;
 /** Time for a replica to finish its start-up work. */
 const SETTLE_MS = 2_000;
 const COUNTED_EVICTIONS = 20;
@@ -31,7 +32,7 @@ interface Burst {
 }
 
 /** Measures what evictions cost the guard: one by one, and those of a whole node at a replica that is short of CPU. */
-export async function measureDrain(installation: Installation): Promise<PartResult> {
+export async function measureDrain(bench: Bench, installation: Installation): Promise<PartResult> {
   const { api, etcd } = installation;
   const [{ name } = { name: 'none' }] = await etcd.listFollowers();
   const follower = await Pod.read(api.admin, AUTO, name);
@@ -40,7 +41,6 @@ export async function measureDrain(installation: Installation): Promise<PartResu
       Pod.create(api.admin, { namespace: AUTO, name: `drained-${index}` }),
     ),
   );
-  await installation.waitUntilHealthy();
   await stopBackgroundWork(api, installation.replica);
   const other = await measureCost(installation, others.slice(0, COUNTED_EVICTIONS));
   const member = await measureCost(
@@ -49,12 +49,16 @@ export async function measureDrain(installation: Installation): Promise<PartResu
   );
   // The member comes last, and so waits longest.
   const pods = [...others, follower];
+  const programs = await bench.getPrograms();
+  const measurePairs = (hasLease: boolean) =>
+    interleave(bench.options.lengths.drainPairs, async (version) => {
+      await installation.restartReplica(programs[version]);
+      if (hasLease) await resumeBackgroundWork(api, installation.replica);
+      return measureBurst(installation, pods);
+    });
   // Without the Lease a replica has not even connected to etcd yet. With it, it also follows the pods.
-  await installation.restartReplica();
-  const withoutLease = await measureBurst(installation, pods);
-  await installation.restartReplica();
-  await resumeBackgroundWork(api, installation.replica);
-  const withLease = await measureBurst(installation, pods);
+  const withoutLease = await measurePairs(false);
+  const withLease = await measurePairs(true);
   return report({ other, member, withLease, withoutLease });
 }
 
@@ -87,14 +91,15 @@ async function measureBurst({ replica }: Installation, pods: readonly Pod[]): Pr
   const spared = await sumMetric(replica, REVIEWS, 'reason="Spared"');
   const refused = outcomes.filter(({ status }) => status === 'rejected').length;
   const failed = Math.max(refused + pods.length - reviewed, 1 - spared);
-  for (const pod of pods.filter((_, index) => outcomes[index]?.status === 'fulfilled')) await pod.replace();
+  await Promise.all(pods.map((pod) => pod.replace()));
   return { seconds, processorMs: usedMs, failed };
 }
 
 function report(
-  data: Readonly<Record<'other' | 'member', Cost> & Record<'withLease' | 'withoutLease', Burst>>,
+  data: Readonly<Record<'other' | 'member', Cost> & Record<'withLease' | 'withoutLease', ByVersion<Burst>[]>>,
 ): PartResult {
-  const { other, member, withLease, withoutLease } = data;
+  const { other, member } = data;
+  const [withLease, withoutLease] = [summarize(data.withLease), summarize(data.withoutLease)];
   const burst = `${PODS_OF_A_NODE} simultaneous evictions`;
   const request = `${readCpuRequestMillicores()}m`;
   const describeCost = (what: string, cost: Cost) => ({
@@ -105,7 +110,7 @@ function report(
     figure: Math.round(cost.calls),
   });
   const buildBurstRow = (where: string, one: Burst) =>
-    atMost(BURST_TARGET_SECONDS, {
+    noTarget({
       what: `Seconds for ${burst} at a new replica ${where}`,
       measured: formatSeconds(one),
       against: `${request} of CPU; ${one.processorMs.toFixed(0)} ms of CPU time`,
@@ -117,15 +122,26 @@ function report(
     noTarget(describeCost('a follower', member)),
     buildBurstRow('with the Lease', withLease),
     buildBurstRow('without the Lease', withoutLease),
+    noSlower(`Time for ${burst}`, [...data.withLease, ...data.withoutLease], ({ seconds }) => seconds * 1_000),
     none({
       what: `Denied or not reviewed, of ${burst}`,
       measured: String(failed),
-      against: 'at both replicas',
+      against: 'in all runs',
       figure: failed,
     }),
   ];
-  const figures = { evictions: { ...data, pods: PODS_OF_A_NODE, millicores: readCpuRequestMillicores() } };
+  const figures = {
+    evictions: { other, member, withLease, withoutLease, pods: PODS_OF_A_NODE, millicores: readCpuRequestMillicores() },
+  };
   return { rows, tables: [], figures, data };
+}
+
+function summarize(pairs: readonly ByVersion<Burst>[]): Burst {
+  return {
+    seconds: median(pairs.map(({ current }) => current.seconds)),
+    processorMs: median(pairs.map(({ current }) => current.processorMs)),
+    failed: pairs.reduce((sum, { current }) => sum + current.failed, 0),
+  };
 }
 
 function formatCalls({ calls }: Cost): string {

@@ -1,4 +1,4 @@
-import { toRecord } from '../../src/text/json.ts';
+import { setTimeout as delay } from 'node:timers/promises';
 import {
   DELETION_PROTECTION,
   FAIL_FOR_ETCD,
@@ -11,26 +11,15 @@ import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kuber
 import { findFreePort } from '../../test/harness/network/loopback.ts';
 import { startServiceNetwork, type ServiceNetwork } from '../../test/harness/network/service-network.ts';
 import { until } from '../../test/harness/processes/until.ts';
-import { createEtcd } from '../tenants.ts';
 
-/** The namespace whose etcd auto-protect finds. */
-export const AUTO = 'tenant';
-/** The same etcd once more, under an EtcdGuard that a user wrote. */
-export const BY_HAND = 'by-hand';
-/** No webhook selects it. */
-export const UNWATCHED = 'unwatched';
-/** Separate from the pods, whose deletions would otherwise be checked against the locks, too. */
-export const WITH_LOCKS = 'with-locks';
-
-/** The values of the README's command, plus locks, whose webhook sees only its own namespace. */
-const VALUES = [FAIL_FOR_ETCD, DELETION_PROTECTION, 'exclusiveLocks.enabled=true'];
 const HOSTS = ['127.0.0.234', '127.0.0.235', '127.0.0.236'];
-const WAIT = { timeoutMs: 120_000, intervalMs: 250 };
+const WAIT = { timeoutMs: 300_000, intervalMs: 1_000 };
+/** Time for the API server to notice that its connections are closed. It does not repeat a review that it sent on one. */
+const DISCONNECT_MS = 100;
 
 export type Replica = Awaited<ReturnType<typeof startChartReplica>>;
 
 interface Parts {
-  readonly program: string;
   readonly api: KubeApiserver;
   readonly etcd: EtcdCluster;
   readonly network: ServiceNetwork;
@@ -40,17 +29,18 @@ interface Parts {
 export class Installation {
   readonly api: KubeApiserver;
   readonly etcd: EtcdCluster;
-  readonly #parts: Parts;
+  readonly #network: ServiceNetwork;
+  readonly #running: Replica[] = [];
   #replica: Replica | null = null;
 
   private constructor(parts: Parts) {
     this.api = parts.api;
     this.etcd = parts.etcd;
-    this.#parts = parts;
+    this.#network = parts.network;
   }
 
-  /** Starts an installation, and stops it after the work. */
-  static async use<T>(program: string, work: (one: Installation) => Promise<T>): Promise<T> {
+  /** Starts an installation with these additional chart values and no replica, and stops it after the work. */
+  static async use<T>(values: readonly string[], work: (one: Installation) => Promise<T>): Promise<T> {
     const stops: (() => Promise<unknown>)[] = [];
     try {
       const network = await startServiceNetwork();
@@ -66,9 +56,9 @@ export class Installation {
         heartbeatMs: 500,
       });
       stops.push(() => etcd.stop());
-      const installation = new Installation({ program, api, etcd, network });
-      stops.push(() => installation.#stopReplica());
-      await installation.#setUp();
+      const installation = new Installation({ api, etcd, network });
+      stops.push(() => installation.#stopReplicas());
+      await installChart(api, [FAIL_FOR_ETCD, DELETION_PROTECTION, ...values]);
       return await work(installation);
     } finally {
       for (const stop of stops.toReversed()) await stop();
@@ -80,62 +70,41 @@ export class Installation {
     return this.#replica;
   }
 
-  /** Replaces the replica with one that has reviewed nothing, and to which the API server has no connection. */
-  async restartReplica(): Promise<void> {
-    const { program, api, network } = this.#parts;
-    await this.#stopReplica();
+  /** Replaces all replicas with one that has reviewed nothing, and to which the API server has no connection. */
+  async restartReplica(program: string): Promise<void> {
+    await this.#stopReplicas();
+    await this.routeTo(await this.addReplica(program));
+  }
+
+  /** Starts a replica that gets no reviews yet. */
+  async addReplica(program: string): Promise<Replica> {
+    const { api } = this;
     const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
-    this.#replica = await startChartReplica({
-      api,
-      program,
-      kubeconfig,
-      logLevel: 'info',
-    });
-    network.endpoints.add(this.#replica.reviews);
+    const replica = await startChartReplica({ api, program, kubeconfig, logLevel: 'info' });
+    this.#running.push(replica);
+    return replica;
   }
 
-  /** Waits until the status of both EtcdGuards shows all members. Reviews read the pods that it names. */
-  async waitUntilHealthy(): Promise<void> {
-    for (const namespace of [AUTO, BY_HAND]) {
-      const isHealthy = async (): Promise<boolean> => {
-        const { status } = await this.api.admin.get(`${getGuardsPath(namespace)}/etcd`);
-        return toRecord(status)['health'] === '3/3';
-      };
-      await until(`the etcd in ${namespace} is healthy`, isHealthy, WAIT);
-    }
+  /** Sends all reviews to this replica, over new connections. */
+  async routeTo(replica: Replica): Promise<void> {
+    this.#replica = replica;
+    this.#network.endpoints.clear();
+    this.#network.endpoints.add(replica.reviews);
+    this.#network.disconnect();
+    await delay(DISCONNECT_MS);
   }
 
-  async #setUp(): Promise<void> {
-    const { api, etcd } = this;
-    await installChart(api, VALUES);
-    const labelsByNamespace = {
-      [AUTO]: {},
-      [BY_HAND]: { 'etcd-guard.io/protect': 'enabled' },
-      [UNWATCHED]: {},
-      [WITH_LOCKS]: { 'etcd-guard.io/lock': 'enabled' },
+  /** Waits until the status of this many EtcdGuards shows all members. Reviews read the pods that it names. */
+  async waitUntilHealthy(count: number): Promise<void> {
+    const areHealthy = async (): Promise<boolean> => {
+      const guards = await this.api.admin.list('/apis/etcd-guard.io/v1alpha1/etcdguards');
+      return guards.filter(({ status }) => status?.['health'] === '3/3').length === count;
     };
-    for (const [name, labels] of Object.entries(labelsByNamespace))
-      await api.admin.create('/api/v1/namespaces', { metadata: { name, labels } });
-    await api.admin.create(getGuardsPath(BY_HAND), {
-      apiVersion: 'etcd-guard.io/v1alpha1',
-      kind: 'EtcdGuard',
-      metadata: { name: 'etcd' },
-      spec: {
-        selector: { matchLabels: { 'app.kubernetes.io/name': 'etcd' } },
-        members: { port: etcd.members[0]?.port },
-      },
-    });
-    for (const namespace of [AUTO, BY_HAND]) await createEtcd(api.admin, etcd, { namespace, name: 'etcd' });
-    await this.restartReplica();
-    await this.waitUntilHealthy();
+    await until(`${count} etcd clusters are healthy`, areHealthy, WAIT);
   }
 
-  async #stopReplica(): Promise<void> {
-    this.#parts.network.endpoints.clear();
-    await this.#replica?.process.stop();
+  async #stopReplicas(): Promise<void> {
+    this.#network.endpoints.clear();
+    for (const replica of this.#running.splice(0)) await replica.process.stop();
   }
-}
-
-function getGuardsPath(namespace: string): string {
-  return `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards`;
 }

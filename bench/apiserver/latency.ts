@@ -1,10 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { KubeError, type KubeClient } from '../../test/harness/kubernetes/kube-client.ts';
 import type { Bench } from '../bench.ts';
+import { stopBackgroundWork } from '../counters.ts';
 import type { Figures } from '../docs/results.ts';
-import { atMost, formatMs, noTarget, type PartResult } from '../result.ts';
+import { atMost, formatMs, noTarget, type PartResult, type Row } from '../result.ts';
 import { median, quantile } from '../statistics.ts';
-import { AUTO, BY_HAND, UNWATCHED, WITH_LOCKS, type Installation } from './installation.ts';
+import { interleave, noSlower } from '../versions.ts';
+import type { Installation } from './installation.ts';
+import { AUTO, BY_HAND, UNWATCHED, WITH_ETCD, WITH_LOCKS } from './namespaces.ts';
 import { Pod } from './pod.ts';
 
 /** Changes of one kind, one right after the other, as `kubectl delete pods --all` makes them. */
@@ -12,12 +15,8 @@ const IN_A_ROW = 30;
 /** A consistent LIST waits for etcd's progress, which the API server asks for at most this often. */
 const LIST_WAIT_MS = 100;
 
-/**
- * How many times as long as a plain DELETE one may take. A review makes up to ten calls of the API server, each
- * about as dear as that DELETE, and for a follower three rounds to etcd. Without a review only the
- * match conditions of each webhook cost time, which has to stay below that of the cheapest review.
- */
-const TARGETS = { noEtcd: 1.5, leader: 8, follower: 12 };
+/** Without a review, only the webhooks' match conditions cost time. This is relative to a plain DELETE. */
+const MAX_MATCHING_RATIO = 1.5;
 
 const PACES = ['one by one', 'in a row'] as const;
 type Pace = (typeof PACES)[number];
@@ -28,8 +27,8 @@ interface Kind {
   /** The change that it is compared with, and how many times as long it may take one by one. */
   readonly against?: string;
   readonly atMost?: number;
-  /** How many consistent LISTs its review makes in a row. Its target leaves room for each to wait. */
-  readonly lists?: number;
+  /** Set if the change causes a consistent LIST. */
+  readonly lists?: true;
   /** Makes the change and returns how many milliseconds it took. Restores what it removed afterwards. */
   readonly take: () => Promise<number>;
 }
@@ -45,6 +44,7 @@ const NO_ETCD_EVICTION = 'eviction of a pod that is not etcd';
 const FOLLOWER_EVICTION = 'eviction of a follower (allowed)';
 const BESIDE_LOCK = 'label of a ConfigMap beside an ExclusiveLock';
 const PLAIN_LABEL = 'label of a ConfigMap that no webhook sees';
+const COMPARED_WITH_RELEASE = new Set([LEADER, OWN_FOLLOWER, NO_ETCD_EVICTION, FOLLOWER_EVICTION]);
 
 /**
  * Times the same changes where no webhook sees them, where the API server finds no sign of etcd, and where the guard is
@@ -52,7 +52,9 @@ const PLAIN_LABEL = 'label of a ConfigMap that no webhook sees';
  */
 export async function measureLatency(bench: Bench, installation: Installation): Promise<PartResult> {
   const kinds = [...(await listPodKinds(installation)), ...(await listLockKinds(installation))];
-  return report(await measure(bench, kinds));
+  const result = report(await measure(bench, kinds));
+  const compared = kinds.filter(({ what }) => COMPARED_WITH_RELEASE.has(what));
+  return { ...result, rows: [...result.rows, ...(await compareWithRelease(bench, installation, compared))] };
 }
 
 async function listPodKinds({ api: { admin }, etcd }: Installation): Promise<readonly Kind[]> {
@@ -68,39 +70,37 @@ async function listPodKinds({ api: { admin }, etcd }: Installation): Promise<rea
   const against = PLAIN_DELETE;
   return [
     { what: PLAIN_DELETE, take: () => timeRemoval(plain, 'delete') },
-    { what: NO_ETCD, against, atMost: TARGETS.noEtcd, take: () => timeRemoval(shop, 'delete') },
+    { what: NO_ETCD, against, atMost: MAX_MATCHING_RATIO, take: () => timeRemoval(shop, 'delete') },
     {
       what: 'DELETE of an unguarded one that does',
-      lists: 1,
+      lists: true,
       take: () => timeRemoval(client, 'delete'),
     },
-    { what: LEADER, against, atMost: TARGETS.leader, lists: 2, take: () => timeRefusal(leader) },
+    { what: LEADER, against, lists: true, take: () => timeRefusal(leader) },
     {
       what: FOLLOWER,
       against,
-      atMost: TARGETS.follower,
-      lists: 2,
+      lists: true,
       take: () => timeRemoval(follower, 'delete'),
     },
-    { what: OWN_LEADER, against, atMost: TARGETS.leader, take: () => timeRefusal(ownLeader) },
+    { what: OWN_LEADER, against, take: () => timeRefusal(ownLeader) },
     {
       what: OWN_FOLLOWER,
       against,
-      atMost: TARGETS.follower,
       take: () => timeRemoval(ownFollower, 'delete'),
     },
     // The API server itself lists the budgets for each eviction.
-    { what: PLAIN_EVICTION, lists: 1, take: () => timeRemoval(plain, 'evict') },
+    { what: PLAIN_EVICTION, lists: true, take: () => timeRemoval(plain, 'evict') },
     {
       what: NO_ETCD_EVICTION,
       against: PLAIN_EVICTION,
-      lists: 1,
+      lists: true,
       take: () => timeRemoval(shop, 'evict'),
     },
     {
       what: FOLLOWER_EVICTION,
       against: PLAIN_EVICTION,
-      lists: 2,
+      lists: true,
       take: () => timeRemoval(follower, 'evict'),
     },
   ];
@@ -134,13 +134,39 @@ async function measure(bench: Bench, kinds: readonly Kind[]): Promise<Timings> {
     for (let n = 0; n < IN_A_ROW; n += 1) times['in a row'].push(await kind.take());
   }
   for (let turn = 0; turn < deletes; turn += 1) {
-    for (const [kind, times] of taken) {
-      times['one by one'].push(await kind.take());
-      // Otherwise the next change would wait for this one's lists.
-      if (kind.lists !== undefined) await delay(LIST_WAIT_MS);
-    }
+    for (const [kind, times] of taken) times['one by one'].push(await takeAlone(kind));
   }
   return taken;
+}
+
+async function takeAlone(kind: Kind): Promise<number> {
+  const ms = await kind.take();
+  // Otherwise the next change would wait for this one's lists.
+  if (kind.lists) await delay(LIST_WAIT_MS);
+  return ms;
+}
+
+/** Sends the changes to a new replica of each version in turn. No replica has the Lease, now or afterwards. */
+async function compareWithRelease(bench: Bench, installation: Installation, kinds: readonly Kind[]): Promise<Row[]> {
+  bench.reportProgress('comparing with the latest release');
+  const { replica } = installation;
+  const programs = await bench.getPrograms();
+  await installation.waitUntilHealthy(WITH_ETCD.length);
+  await stopBackgroundWork(installation.api, replica);
+  const replicas = {
+    current: await installation.addReplica(programs.current),
+    released: await installation.addReplica(programs.released),
+  };
+  const pairs = await interleave(bench.options.lengths.reviewPairs, async (version) => {
+    await installation.routeTo(replicas[version]);
+    const times = new Map<Kind, number>();
+    // The shortest time leaves out the new connection, and most of the noise.
+    for (const kind of kinds)
+      times.set(kind, Math.min(await takeAlone(kind), await takeAlone(kind), await takeAlone(kind)));
+    return times;
+  });
+  await installation.routeTo(replica);
+  return kinds.map((kind) => noSlower(kind.what, pairs, (times) => times.get(kind) ?? Number.NaN));
 }
 
 async function timeRemoval(pod: Pod, how: 'delete' | 'evict'): Promise<number> {
@@ -183,7 +209,7 @@ function report(taken: Timings): PartResult {
   ]);
   const columns = ['change', 'one by one', 'p99', `${IN_A_ROW} in a row`, 'p99'];
   const table = { title: 'At a real API server, medians', columns, lines };
-  const rows = kinds.flatMap(([{ what, against, atMost: limit, lists = 0 }, times]) => {
+  const rows = kinds.flatMap(([{ what, against, atMost: limit }, times]) => {
     if (against === undefined) return [];
     return PACES.map((pace) => {
       const [ms, plainMs] = [median(times[pace]), getMedian(taken, against, pace)];
@@ -194,7 +220,7 @@ function report(taken: Timings): PartResult {
         figure: ms / plainMs,
       };
       if (limit === undefined || pace === 'in a row') return noTarget(comparison);
-      return atMost(limit + Math.floor((lists * LIST_WAIT_MS) / plainMs), comparison);
+      return atMost(limit, comparison);
     });
   });
   const data = Object.fromEntries(kinds.map(([{ what }, times]) => [what, times]));

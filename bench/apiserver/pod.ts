@@ -8,6 +8,7 @@ export class Pod {
   readonly #object: KubeObject;
   readonly #pods: string;
   readonly #path: string;
+  #isDisrupted = false;
 
   private constructor(admin: KubeClient, object: KubeObject) {
     this.#admin = admin;
@@ -32,13 +33,20 @@ export class Pod {
   }
 
   /** A graceful DELETE, as kubectl's. */
-  delete(): Promise<void> {
-    return this.#admin.delete(this.#path, { gracePeriodSeconds: 30 });
+  async delete(): Promise<void> {
+    await this.#admin.delete(this.#path, { gracePeriodSeconds: 30 });
+    this.#isDisrupted = true;
   }
 
   async evict(): Promise<void> {
     const { name } = this.#object.metadata;
+    this.#isDisrupted = true;
     await this.#admin.requestText('POST', `${this.#path}/eviction`, { metadata: { name } });
+  }
+
+  /** Also replaces the pod after a failed eviction, which may have left a reservation. */
+  async replaceIfDisrupted(): Promise<void> {
+    if (this.#isDisrupted) await this.replace();
   }
 
   /** Does what kubelet and controller do with a terminating pod: it goes for good, and comes back. */
@@ -51,5 +59,6 @@ export class Pod {
       spec,
     });
     await this.#admin.patch(`${this.#path}/status`, { status });
+    this.#isDisrupted = false;
   }
 }

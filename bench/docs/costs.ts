@@ -58,6 +58,20 @@ export function formatDrain({ pods, millicores, withLease, withoutLease }: All['
   );
 }
 
+export function formatOverload(fleets: All['overload']): string {
+  return formatTable(
+    ['etcd clusters', 'CPU at rest', 'Pods evicted', 'Webhook timeouts', 'Time', 'Evictions per second'],
+    fleets.map(({ clusters, restMillicores, evicted, timeouts, seconds }) => [
+      formatDecimal(clusters),
+      `${formatDecimal(restMillicores)}m`,
+      formatDecimal(evicted),
+      formatDecimal(timeouts),
+      formatSeconds(seconds * 1_000),
+      formatRatio(evicted, seconds, 1),
+    ]),
+  );
+}
+
 export function formatReviews({ leader, follower, unguarded, etcdAlone }: All['reviewMs']): string {
   return formatTable(
     ['Request', 'Time, excluding the API server'],

@@ -29,6 +29,7 @@ export function buildPassages(results: Results): ReadonlyMap<string, string> {
   add('requests', 'apiserver', figures.requestMs, costs.formatRequests);
   add('evictions', 'apiserver', figures.evictions, costs.formatEvictions);
   add('drain', 'apiserver', figures.evictions, costs.formatDrain);
+  add('overload', 'overload', figures.overload, costs.formatOverload);
   add('reviews', 'one', figures.reviewMs, costs.formatReviews);
   add('throughput', 'load', figures.throughput, costs.formatThroughput);
   add('hang', 'hang', figures.hangMs, costs.formatHang);

@@ -51,6 +51,7 @@ const figuresSchema = z
       withLease: burst,
       withoutLease: burst,
     }),
+    overload: z.array(buildFigures('clusters', 'restMillicores', 'seconds', 'evicted', 'timeouts')),
     hangMs: buildFigures('leader', 'follower', 'crowded', 'transfer'),
     crowd: buildFigures('clusters', 'ms', 'denied'),
     growthFromFile: growth,

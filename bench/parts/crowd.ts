@@ -7,6 +7,8 @@ import { SPARED } from '../stage.ts';
 
 /** Twice as many as an API server works on at a time. */
 const ETCDS = 400;
+/** The longest that Kubernetes allows, so that a slow machine causes no denials. A member still gets two seconds. */
+const TIMEOUT_SECONDS = 30;
 
 /** A follower of each of many etcds at one moment, before any connection is open: none may be taken for silent. */
 export async function measureCrowd(bench: Bench): Promise<PartResult> {
@@ -18,7 +20,7 @@ export async function measureCrowd(bench: Bench): Promise<PartResult> {
     const reviews: (() => Promise<string>)[] = [];
     for (let index = 0; index < ETCDS; index += 1) {
       const connection = await Connection.open(stage.buildTarget(guard));
-      const request = buildPost(deletionReview({ ...pod, namespace: getNamespace(index) }));
+      const request = buildPost(deletionReview({ ...pod, namespace: getNamespace(index) }), TIMEOUT_SECONDS);
       reviews.push(() => connection.post(request));
     }
     const startMs = performance.now();

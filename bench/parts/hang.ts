@@ -4,11 +4,12 @@ import { deletionReview } from '../reviews.ts';
 import { SPARED, type Stage } from '../stage.ts';
 import { median } from '../statistics.ts';
 
+const MEMBER_TIMEOUT_MS = 2_000;
 const CONTROLLER = 'system:serviceaccount:kube-system:statefulset-controller';
 
 /**
  * One of five members is stopped by SIGSTOP: the kernel goes on accepting connections for it, and nobody answers. The
- * others can still be spared. The figures are seconds.
+ * others can still be spared.
  */
 export async function measureHang(bench: Bench): Promise<PartResult> {
   const stage = await bench.createStage(5);
@@ -27,22 +28,27 @@ export async function measureHang(bench: Bench): Promise<PartResult> {
       transfer: Math.max(...(await load.measureLatencies('hand-off', 1))),
     };
     etcd.resumeMember(victim);
-    // The limits follow from the 2 s for which a review waits for a member, and from the API server's timeout.
+    const waits = atMost(1, {
+      what: 'Waits for the member that hangs, in a review of the leader',
+      measured: formatMs(hangMs.leader),
+      against,
+      figure: Math.floor(hangMs.leader / MEMBER_TIMEOUT_MS),
+    });
+    // A second wait for that member would double the time. A transfer also waits for the new leader.
     const targets = [
-      ['of the leader', 2.5, hangMs.leader],
-      ['of a follower', 2.5, hangMs.follower],
-      ['with 32 callers', 2.5, hangMs.crowded],
-      ['with a leadership transfer', 5, hangMs.transfer],
+      ['of a follower', 1.5, hangMs.follower],
+      ['with 32 callers', 1.5, hangMs.crowded],
+      ['with a leadership transfer', 2.5, hangMs.transfer],
     ] as const;
     const rows = targets.map(([what, limit, ms]) =>
       atMost(limit, {
-        what: `Seconds for a review ${what} while one of five members hangs`,
+        what: `Review ${what} while a member hangs, relative to one of the leader`,
         measured: formatMs(ms),
-        against,
-        figure: ms / 1_000,
+        against: formatMs(hangMs.leader),
+        figure: ms / hangMs.leader,
       }),
     );
-    return { rows, tables: [], figures: { hangMs }, data: null };
+    return { rows: [waits, ...rows], tables: [], figures: { hangMs }, data: null };
   } finally {
     await stage.stop();
   }

@@ -10,6 +10,7 @@ import { measureGrowth } from './growth.ts';
 import { measureHang } from './hang.ts';
 import { load } from './load.ts';
 import { measureOne } from './one.ts';
+import { measureOverload } from './overload.ts';
 import { measureStartup } from './startup.ts';
 
 /** How each part is measured. */
@@ -19,6 +20,7 @@ export const MEASURES: Readonly<Record<PartName, (bench: Bench) => Promise<PartR
   one: measureOne,
   load,
   apiserver: measureApiserver,
+  overload: measureOverload,
   hang: measureHang,
   crowd: measureCrowd,
   growth: measureGrowth,

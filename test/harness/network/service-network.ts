@@ -16,6 +16,8 @@ export interface ServiceNetwork {
   readonly args: readonly string[];
   /** The ready endpoints (host:port). They get connections in turn. */
   readonly endpoints: Set<string>;
+  /** Closes all connections. The API server opens new ones as needed. */
+  disconnect(): void;
   close(): Promise<void>;
 }
 
@@ -57,12 +59,16 @@ export async function startServiceNetwork(): Promise<ServiceNetwork> {
   });
   server.listen(udsName);
   await once(server, 'listening');
+  const disconnect = (): void => {
+    for (const socket of open) socket.destroy();
+  };
   return {
     args: [`--egress-selector-config-file=${config}`],
     endpoints,
+    disconnect,
     close: async () => {
       server.close();
-      for (const socket of open) socket.destroy();
+      disconnect();
       await directory.remove();
     },
   };
