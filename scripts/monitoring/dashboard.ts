@@ -207,7 +207,8 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Errors and invalid requests',
-        description: 'InternalError means that a request was denied because of an error in etcd-guard.',
+        description:
+          'InternalError means that a request was denied because of an error in etcd-guard. Busy means that it had no time to review an eviction.',
         kind: 'timeseries',
         unit: 'none',
         width: 8,

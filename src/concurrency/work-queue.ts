@@ -1,4 +1,5 @@
 import { Semaphore } from './semaphore.ts';
+import { yieldWhileBusy, type IsBusy } from './yield.ts';
 
 /** Timing and concurrency limits of a WorkQueue. */
 export interface QueueTiming {
@@ -31,6 +32,7 @@ interface WorkItem {
 export class WorkQueue {
   readonly #work: (key: string) => Promise<number>;
   readonly #timing: QueueTiming;
+  readonly #isBusy: IsBusy;
   readonly #entries = new Map<string, WorkItem>();
   readonly #semaphore: Semaphore;
   /** The number of items that are queued or running. */
@@ -38,11 +40,16 @@ export class WorkQueue {
   #closing = false;
   #onIdle: () => void = () => undefined;
 
-  /** `work` must not reject. It resolves with the milliseconds until its key is due again. */
+  /**
+   * `work` must not reject. It resolves with the milliseconds until its key is due again. Runs are postponed, for a
+   * limited time, while `isBusy` returns true.
+   */
   constructor(
     work: (key: string) => Promise<number>,
     { debounceMs = 0, minIntervalMs = 0, concurrency = 1 }: Partial<QueueTiming> = {},
+    isBusy: IsBusy = () => false,
   ) {
+    this.#isBusy = isBusy;
     this.#work = work;
     this.#timing = { debounceMs, minIntervalMs, concurrency };
     this.#semaphore = new Semaphore(concurrency);
@@ -122,6 +129,7 @@ export class WorkQueue {
   }
 
   async #run(entry: WorkItem): Promise<void> {
+    if (this.#isBusy()) await yieldWhileBusy(this.#isBusy, entry.dueAt);
     // The key was removed while the item was queued.
     if (this.#entries.get(entry.key) !== entry) return;
     entry.state = 'running';

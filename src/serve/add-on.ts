@@ -2,6 +2,7 @@ import type { Handler } from 'express';
 import type { ZodType } from 'zod';
 import type { LazyHooks, CommandHooks } from '../cli/context.ts';
 import type { ServeConfig } from '../cli/options.ts';
+import type { IsBusy } from '../concurrency/yield.ts';
 import type { KubernetesApi } from '../kubernetes/api/api.ts';
 import type { ResourceDiscovery } from '../kubernetes/api/discovery.ts';
 import type { ClusterReader } from '../kubernetes/guards/cluster-reader.ts';
@@ -26,7 +27,7 @@ interface Hooks extends CommandHooks {
   /** Starts the add-on when `serve` runs against Kubernetes. */
   readonly serveKubernetes: (context: AddOnContext) => RunningAddOn;
   /** Loads guards from files instead of Kubernetes. Throws a CommandError that lists every problem. */
-  readonly serveFiles: (files: readonly string[], telemetry: Telemetry) => Promise<Backend>;
+  readonly serveFiles: (files: readonly string[], telemetry: Telemetry, isBusy: IsBusy) => Promise<Backend>;
   /** Serves the status page on the metrics port. */
   readonly servePage: (context: PageContext) => RunningPage;
   /** The add-on's metrics, read by `npm run docs:metrics`. */
@@ -48,6 +49,8 @@ export interface AddOnContext extends Telemetry {
    * The name of the ValidatingWebhookConfiguration for pods. Add-ons name their own configurations with this prefix.
    */
   readonly webhookConfiguration: string;
+  /** True while reviews need all of the CPU. Periodic checks should yield to them. */
+  readonly isBusy?: IsBusy | undefined;
   /** True if this replica holds the Lease right now. Call it immediately before each write. */
   readonly mayWrite: () => boolean;
   /**

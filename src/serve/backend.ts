@@ -1,6 +1,7 @@
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
 import type { CheckOperator } from '../webhook/admission/operator-lookup.ts';
+import type { TargetPod } from '../webhook/admission/request.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { RecordIncident } from '../webhook/admission/trial-incident.ts';
 import type { StatusSource } from '../status/observation.ts';
@@ -9,6 +10,8 @@ import type { CertificateStorage } from './serving-certificate.ts';
 /** The source of EtcdGuards for `serve`: Kubernetes or files. */
 export interface Backend {
   readonly source: GuardSource;
+  /** True if an EtcdGuard in memory names the pod as a member. It may be out of date. */
+  readonly isKnownMember: (pod: TargetPod) => boolean;
   /**
    * Checks whether a caller is the operator of the custom resource that owns a pod. Absent if guards come from files.
    */

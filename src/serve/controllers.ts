@@ -5,7 +5,7 @@ import { TrialRecorder } from '../status/trial/recorder.ts';
 import { watchGuards } from '../status/watched-guards.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
 import type { Guard } from '../decision/situation.ts';
-import { toObjectKey } from '../kubernetes/guards/names.ts';
+import { toObjectKey, type NamespacedName } from '../kubernetes/guards/names.ts';
 import type { ApiError } from '../kubernetes/api/api.ts';
 import { Lease, type LeaseConfig } from '../kubernetes/api/lease.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';
@@ -63,6 +63,7 @@ export function createControllers(context: ControllersContext) {
     mayWrite,
     mode,
     roleLabels,
+    isBusy: context.isBusy,
     recordEvent: context.recordEvent,
     isInjectionInstalled: optionalFeatures.includes('injection'),
     hooks: runningAddOns.flatMap((addOn) => addOn.createReconcileHook?.({ api, mayWrite, onFailed }) ?? []),
@@ -109,6 +110,8 @@ export function createControllers(context: ControllersContext) {
     /** True if a cached EtcdGuard in the namespace lists this uid in `status.volumes`. */
     isRecordedVolume: (namespace: string, uid: string) =>
       guards.listInNamespace(namespace).some(({ volumeUids }) => volumeUids.includes(uid)),
+    isKnownMember: ({ namespace, name }: NamespacedName) =>
+      guards.listInNamespace(namespace).some(({ podNames }) => podNames.includes(name)),
     listWatchedGuards: (namespace: string) => (guards.isFollowing ? guards.listInNamespace(namespace) : []),
     /** Returns all guards, whether or not this replica holds the Lease. */
     listGuards: () => guards.all,

@@ -5,6 +5,7 @@ import type { RecordIncident } from '../webhook/admission/trial-incident.ts';
 import { connectOrThrow, NO_CONFIG_HINT } from '../cli/guards/from-kubernetes.ts';
 import { validateGuard } from '../kubernetes/guards/validate-guard.ts';
 import type { ServeConfig } from '../cli/options.ts';
+import type { IsBusy } from '../concurrency/yield.ts';
 import type { CachedGuard } from '../status/watched-guards.ts';
 import { type KubernetesApi, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
 import { findClusterAccess } from '../kubernetes/api/kube-config.ts';
@@ -32,6 +33,7 @@ import type { AddOn } from './add-on.ts';
 interface KubernetesBackendContext extends Telemetry, Pick<CommandContext, 'environment'> {
   readonly config: ServeConfig;
   readonly addOns: readonly AddOn[];
+  readonly isBusy: IsBusy;
 }
 
 const EVENT_FLUSH_TIMEOUT_MS = 2_000;
@@ -91,6 +93,7 @@ export async function openKubernetesBackend(
   );
   return {
     source,
+    isKnownMember: controllers.isKnownMember,
     checkOperator,
     extraHandlers: new Map(
       [...runningAddOns, adviceWebhook].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),

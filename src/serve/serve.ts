@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { hostname } from 'node:os';
 import { allowEverything } from '../webhook/admission/audit-mode.ts';
+import { FlowControl } from '../webhook/admission/flow-control.ts';
 import { createPodReviewHandler } from '../webhook/admission/pod-handler.ts';
 import { PATHS, type ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { CommandContext } from '../cli/context.ts';
@@ -8,6 +9,7 @@ import { reportCommandError } from '../cli/command.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import { startServers, type RunningServers } from '../webhook/server/lifecycle.ts';
 import { parseListenAddress } from '../webhook/server/listen.ts';
+import { ListenQueue } from '../webhook/server/listen-queue.ts';
 import { createObservabilityServer } from '../webhook/server/observability-server.ts';
 import { WebhookServer } from '../webhook/server/webhook-server.ts';
 import type { LogStream } from '../telemetry/log-output.ts';
@@ -40,7 +42,9 @@ export async function serve(
   const { log, close } = openLog(config, stdout, streams.terminal, metrics);
   try {
     const traces = await openTraces(environment, { version, log });
-    const context = { streams, version, environment, addOns, metrics, log, traces };
+    const listenQueue = new ListenQueue();
+    const flowControl = new FlowControl(listenQueue);
+    const context = { streams, version, environment, addOns, metrics, log, traces, listenQueue, flowControl };
     await run(config, await openBackend(config, context), context);
     return 0;
   } catch (error) {
@@ -52,15 +56,19 @@ export async function serve(
 
 async function openBackend(config: ServeConfig, context: ServeContext): Promise<Backend> {
   const { guards } = config;
+  const isBusy = (): boolean => context.flowControl.isBusy;
   if (guards.kind === 'files') {
-    return (await requireAddOnHook(context.addOns, 'serveFiles', '--guards'))(guards.files, context);
+    return (await requireAddOnHook(context.addOns, 'serveFiles', '--guards'))(guards.files, context, isBusy);
   }
   // Imported lazily: loading client-node costs 0.4 s and 40 MiB.
   const { openKubernetesBackend } = await import('./kubernetes-backend.ts');
-  return openKubernetesBackend(guards.kubeconfig, { ...context, config });
+  return openKubernetesBackend(guards.kubeconfig, { ...context, config, isBusy });
 }
 
-type ServeContext = Telemetry & Omit<ServeDependencies, 'stdout'>;
+interface ServeContext extends Telemetry, Omit<ServeDependencies, 'stdout'> {
+  readonly listenQueue: ListenQueue;
+  readonly flowControl: FlowControl;
+}
 
 async function run(config: ServeConfig, backend: Backend, context: ServeContext): Promise<void> {
   const { streams, version, environment, metrics, log } = context;
@@ -73,6 +81,7 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
     ...accessControl,
     mode: config.mode,
   });
+  webhook.server.on('connection', () => context.listenQueue.onAccepted());
   const certificate = await manageCertificate(config, backend.certificates ?? null, {
     ...context,
     webhook,
@@ -130,13 +139,16 @@ async function listenForService(
 }
 
 function createWebhookServer(
-  { source, checkOperator, recordEvent, recordIncident, extraHandlers }: Backend,
+  { source, isKnownMember, checkOperator, recordEvent, recordIncident, extraHandlers }: Backend,
   recordDecision: (record: DecisionRecord) => void,
   rejectionLog: RejectionLog,
-  { metrics, log, traces, clients, mode }: ServeContext & Pick<Access, 'clients'> & Pick<ServeConfig, 'mode'>,
+  context: ServeContext & Pick<Access, 'clients'> & Pick<ServeConfig, 'mode'>,
 ): WebhookServer {
+  const { metrics, log, traces, flowControl, clients, mode } = context;
   const handle = createPodReviewHandler({
     guards: source,
+    flowControl,
+    isKnownMember,
     checkOperator,
     mode,
     metrics,
@@ -147,7 +159,10 @@ function createWebhookServer(
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now(),
   });
-  const handlers = new Map([[PATHS.pods, handle], ...(extraHandlers ?? [])]);
+  const handlers = new Map<string, ReviewHandler>([[PATHS.pods, handle]]);
+  for (const [path, handler] of extraHandlers ?? []) {
+    handlers.set(path, (review, timing) => flowControl.runAtOnce(() => handler(review, timing)));
+  }
   // An invalid EtcdGuard is rejected in both modes, so that a trial leaves none behind.
   const applyMode = (path: string, handler: ReviewHandler): ReviewHandler =>
     mode === 'audit' && path !== PATHS.advice ? allowEverything(handler) : handler;

@@ -26,6 +26,7 @@ import type { ReconcileHook, WriteContext } from './reconcile-hook.ts';
 import { askMembers } from './observation.ts';
 import type { RoundResult } from './cluster-status.ts';
 import { WorkQueue, type QueueTiming } from '../concurrency/work-queue.ts';
+import type { IsBusy } from '../concurrency/yield.ts';
 import { buildStatusWrite } from './status-write.ts';
 import { NodeCache } from './placement.ts';
 import { PodWatches, type CachedPod, countUnguardedPods } from './pod-watches.ts';
@@ -61,6 +62,7 @@ interface ReconcilerContext extends WriteContext {
   readonly roleLabels: boolean;
   /** True if the injection component is installed. */
   readonly isInjectionInstalled: boolean;
+  readonly isBusy?: IsBusy | undefined;
   readonly hooks: readonly ReconcileHook[];
   readonly recordEvent: RecordEvent;
   readonly onObserved: (guard: NamespacedName, metrics: ClusterMetrics) => void;
@@ -102,7 +104,7 @@ const QUEUE_TIMING: QueueTiming = { debounceMs: 100, minIntervalMs: 1_000, concu
 /** Keeps the status of every EtcdGuard up to date while this replica holds the Lease. */
 export class StatusReconciler {
   readonly #context: ReconcilerContext;
-  readonly #queue = new WorkQueue((key) => this.#reconcile(key), QUEUE_TIMING);
+  readonly #queue: WorkQueue;
   readonly #pods: PodWatches;
   readonly #nodes: NodeCache;
   readonly #namespaces: ProtectedNamespaces;
@@ -115,6 +117,7 @@ export class StatusReconciler {
   constructor(context: ReconcilerContext) {
     const { api, onFailed, webhookConfiguration } = context;
     this.#context = context;
+    this.#queue = new WorkQueue((key) => this.#reconcile(key), QUEUE_TIMING, context.isBusy);
     this.#nodes = new NodeCache(context.reader.api);
     this.#pods = new PodWatches(api, {
       onChanged: (pod) => this.#onPodChanged(pod),

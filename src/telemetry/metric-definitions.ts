@@ -40,7 +40,7 @@ export const METRICS = {
     labels: {
       operation: [...OPERATIONS, ''],
       decision: DECISIONS,
-      reason: [...REASONS, 'BadRequest', 'InternalError'],
+      reason: [...REASONS, 'BadRequest', 'InternalError', 'Busy'],
       ...GUARD_LABELS,
       dry_run: ['true', 'false'],
     },

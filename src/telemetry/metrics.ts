@@ -20,10 +20,10 @@ type GuardRef = Pick<Guard, 'namespace' | 'name'>;
 type GuardLabels = typeof NO_GUARD;
 
 /** One answered review. */
-interface AdmissionRecord {
+export interface AdmissionRecord {
   readonly operation: Operation;
   readonly decision: 'allow' | 'deny' | 'error';
-  readonly reason: Reason | 'InternalError';
+  readonly reason: Reason | 'InternalError' | 'Busy';
   readonly guard: GuardRef | null;
   readonly dryRun: boolean;
   readonly seconds: number;
@@ -326,6 +326,7 @@ export class Metrics implements EtcdRequestObserver {
       requests.inc({ ...noGuardLabels, operation, decision: 'allow', reason: 'NotGuarded' }, 0);
       requests.inc({ ...noGuardLabels, operation, decision: 'error', reason: 'InternalError' }, 0);
     }
+    requests.inc({ ...noGuardLabels, operation: 'eviction', decision: 'error', reason: 'Busy' }, 0);
     requests.inc(BAD_REQUEST, 0);
   }
 

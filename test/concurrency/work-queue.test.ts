@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { WorkQueue } from '../../src/concurrency/work-queue.ts';
+import { MAX_YIELD_MS } from '../../src/concurrency/yield.ts';
 import { useFakeTimers } from './fake-timers.ts';
 
 let clock: ReturnType<typeof useFakeTimers>;
@@ -50,4 +51,18 @@ describe.each<[string, (queue: WorkQueue) => void]>([
     await clock.advance(10);
     expect(startTimes).toHaveLength(2);
   });
+});
+
+test.each([
+  ['until the process is no longer busy', 5_000, 5_000],
+  ['for a limited time, which does not add up for several keys', Infinity, MAX_YIELD_MS],
+])('runs are postponed %s', async (_what, busyMs, delayMs) => {
+  const work = vi.fn<() => Promise<number>>(() => Promise.resolve(600_000));
+  const queue = new WorkQueue(work, {}, () => clock.now() < busyMs);
+  queue.add('first');
+  queue.add('second');
+  await clock.advance(delayMs - 1);
+  expect(work).not.toHaveBeenCalled();
+  await clock.advance(1_000);
+  expect(work).toHaveBeenCalledTimes(2);
 });

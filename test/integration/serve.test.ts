@@ -5,7 +5,7 @@ import { Agent, request as httpsRequest } from 'node:https';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
-import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import {
   deleteReview,
@@ -111,6 +111,22 @@ describe('etcd-guard serve', () => {
     expect(await fetch(`${at.url}/healthz`).then((response) => response.text())).toBe('ok\n');
     // Reading `log` parses every line, of stdout and of stderr.
     await expect.poll(() => at.log.filter(({ msg }) => msg === 'decided'), { timeout: 15_000 }).toHaveLength(2);
+  });
+
+  test('finishes an eviction whose caller has gone, and reserves its member', async () => {
+    const etcd = await startEtcdCluster({ members: 5 });
+    onTestFinished(() => etcd.stop());
+    await etcd.moveLeader('etcd-0');
+    const at = await serve({ guards: guardFile(guardFor(etcd)) });
+    // The review waits two seconds for this member.
+    etcd.pauseMember('etcd-4');
+    const headers = { 'content-type': 'application/json' };
+    const sent = httpsRequest(`https://${at.https}/validate?timeout=10s`, { method: 'POST', ca: at.ca, headers });
+    sent.on('error', () => undefined).end(JSON.stringify(evictionReview('etcd-1')));
+    await until('the review has started', async () => /requests_in_flight 1$/m.test(await at.readMetrics()));
+    sent.destroy();
+    expect(await at.waitForLog('decided')).toMatchObject({ reason: 'Spared' });
+    expect(await at.countReservations()).toBe(1);
   });
 
   test('loads EtcdGuards from several files', async () => {
@@ -293,6 +309,7 @@ describe('etcd-guard serve', () => {
         [requestSeries('eviction', 'allow', 'NotGuarded')]: 0,
         [requestSeries('delete', 'error', 'InternalError')]: 0,
         [requestSeries('eviction', 'error', 'InternalError')]: 0,
+        [requestSeries('eviction', 'error', 'Busy')]: 0,
         [requestSeries('', 'error', 'BadRequest')]: 1,
         [request('delete', 'allow', 'Unverifiable')]: 0,
         [request('delete', 'deny', 'Unverifiable')]: 0,

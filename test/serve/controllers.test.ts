@@ -1,5 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { parseConfig } from '../../src/cli/options.ts';
+import { MAX_YIELD_MS } from '../../src/concurrency/yield.ts';
 import { ApiError, type WatchEvents } from '../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { createControllers } from '../../src/serve/controllers.ts';
@@ -14,7 +15,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-async function buildControllers(api: FakeKubernetes, log: Logger) {
+async function buildControllers(api: FakeKubernetes, log: Logger, isBusy = () => false) {
   const config = parseConfig(['serve']);
   if (config.command !== 'serve') throw new Error('wrong arguments');
   return createControllers({
@@ -37,6 +38,7 @@ async function buildControllers(api: FakeKubernetes, log: Logger) {
     environment: {},
     namespace: null,
     running: [],
+    isBusy,
   });
 }
 
@@ -74,5 +76,19 @@ test('reviews get no EtcdGuards from a watch that has not started or has failed'
   expect(count()).toBe(0);
   api.put(guardObject({ name: 'second' }));
   expect(count()).toBe(2);
+  await controllers.stop();
+});
+
+test('a busy replica takes the Lease and follows its watch, but postpones the status', async () => {
+  vi.useFakeTimers();
+  const api = new FakeKubernetes(webhookObject(), guardObject());
+  const controllers = await buildControllers(api, createLogger('error', { write: () => undefined }), () => true);
+  controllers.start();
+  await vi.advanceTimersByTimeAsync(MAX_YIELD_MS - 1_000);
+  expect(controllers.mayWrite()).toBe(true);
+  expect(controllers.listWatchedGuards('default')).toHaveLength(1);
+  expect(api.at('EtcdGuard', 'etcd')).not.toHaveProperty('status.conditions');
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(api.at('EtcdGuard', 'etcd')).toHaveProperty('status.conditions');
   await controllers.stop();
 });

@@ -97,6 +97,11 @@ export class FileSource implements GuardSource {
     return { target, clusters: selectingGuards.map((guard) => guard.getCluster(name)) };
   }
 
+  /** True if a guard lists the pod in its `addresses`. */
+  isMember({ namespace, name }: TargetPod): boolean {
+    return (this.#byNamespace.get(namespace) ?? []).some((guard) => selectsPod(guard, name, null));
+  }
+
   close(): void {
     for (const { etcd } of this.#guards.values()) etcd.close();
   }

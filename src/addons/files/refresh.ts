@@ -42,7 +42,7 @@ function isUrgent({ ledger }: FileGuard): boolean {
   return ledger.size > 0;
 }
 
-async function pollCluster(guard: FileGuard): Promise<void> {
+export async function pollCluster(guard: FileGuard): Promise<void> {
   const cluster = guard.getCluster(null);
   const keepOpenMs = isUrgent(guard) ? UNTIL_NEXT_POLL_MS : 0;
   const answers = await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS, { keepOpenMs });

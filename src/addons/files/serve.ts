@@ -4,11 +4,12 @@ import { formatProblem } from './document.ts';
 import { watchGuardFiles, type Fingerprints } from './file-guards.ts';
 import { FileSource } from './file-source.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
-import { startPollingClusters } from './refresh.ts';
+import { pollCluster, startPollingClusters } from './refresh.ts';
 import { buildFileSnapshot } from './file-snapshot.ts';
 import { observe, type StatusSource } from '../../status/observation.ts';
 import { getOverallHealth, type OverallHealth } from '../../status/weaknesses.ts';
 import { getProcessActiveMs } from '../../concurrency/clock.ts';
+import { yieldWhileBusy, type IsBusy } from '../../concurrency/yield.ts';
 import type { Backend } from '../../serve/backend.ts';
 import type { Telemetry } from '../../serve/telemetry.ts';
 import { loadGuards } from './commands.ts';
@@ -17,7 +18,7 @@ import { loadGuards } from './commands.ts';
  * Creates the backend that reads EtcdGuards from files instead of from Kubernetes, and reloads the files when they
  * change. If the files are invalid, throws a CommandError that lists every problem.
  */
-export async function serveFiles(files: readonly string[], context: Telemetry): Promise<Backend> {
+export async function serveFiles(files: readonly string[], context: Telemetry, isBusy: IsBusy): Promise<Backend> {
   // `loadGuards` fills in a fingerprint for each file, by which `reloadOnChange` later detects changes.
   const fingerprints: Fingerprints = new Map();
   const guards = await loadGuards(files, fingerprints);
@@ -43,11 +44,13 @@ export async function serveFiles(files: readonly string[], context: Telemetry): 
   const tasks: { stop(): void }[] = [];
   return {
     source,
+    isKnownMember: (pod) => source.isMember(pod),
     status: buildStatusSource(source, healthByGuard),
     // There is no API server to store Events in. The log has the same information.
     recordEvent: () => undefined,
     start() {
-      tasks.push(startPollingClusters(source), reloadOnChange(files, fingerprints, { ...context, source }));
+      const polling = startPollingClusters(source, (guard) => yieldWhileBusy(isBusy).then(() => pollCluster(guard)));
+      tasks.push(polling, reloadOnChange(files, fingerprints, { ...context, source }));
     },
     close() {
       for (const task of tasks) task.stop();

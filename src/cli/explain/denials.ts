@@ -202,6 +202,14 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'Ask whoever created the lock: `kubectl get exclusivelocks -n NS`.',
     ],
   ],
+  Busy: [
+    [
+      'etcd-guard is busy',
+      'This happens when the members of many etcd clusters are evicted at once. A dry run gets the same message with the reason InternalError.',
+      'Leave the drain running: it retries by itself.',
+      'If drains take too long, give etcd-guard more CPU or more replicas (docs/performance.md#cpu).',
+    ],
+  ],
   InternalError: [
     [
       "etcd-guard can't find out …",

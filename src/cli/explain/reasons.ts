@@ -106,6 +106,11 @@ const OTHER_REASONS: Explanations = {
     'A request to /validate was not a valid AdmissionReview, or its client was not accepted. etcd-guard returned an error and counted the request. No pod is affected.',
     'Find the client that sent the request: it is unlikely to be an API server. Send health checks to /healthz on the metrics port.',
   ],
+  Busy: [
+    'denied (eviction)',
+    'etcd-guard had too many requests at once, and no time to review this eviction. This says nothing about the health of etcd.',
+    'There is no override.',
+  ],
   DataInUse: [
     'denied (PersistentVolumeClaim)',
     'The PVC holds the data of a member that is healthy, or whose pod is Ready. If you deleted the PVC, it would stay Terminating, and its data would be lost as soon as the pod is deleted.',

@@ -21,6 +21,11 @@ export class Deadline {
     return Math.max(0, this.#endsAtMs - this.#nowMs());
   }
 
+  /** True if too little time remains to wait for a member. */
+  get isNear(): boolean {
+    return this.remainingMs() < this.memberTimeoutMs;
+  }
+
   /** Returns the timeout for one call to the API server or to etcd: `memberTimeoutMs`, capped at the remaining time. */
   callTimeoutMs(): number {
     return Math.min(this.memberTimeoutMs, this.remainingMs());

@@ -2,7 +2,7 @@ import { flattenDenial } from '../../text/denial.ts';
 import { isEligibleForHandOff } from '../../decision/callers.ts';
 import type { Reason } from '../../decision/situation.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import type { HandOffOutcome, Metrics } from '../../telemetry/metrics.ts';
+import type { AdmissionRecord, HandOffOutcome, Metrics } from '../../telemetry/metrics.ts';
 import { AUDITED_LOG_FIELDS, isAudited, reportAuditedDenial, type AuditedDenial } from './audit-mode.ts';
 import {
   buildFailureEvents,
@@ -13,6 +13,7 @@ import {
   type DecisionRecord,
 } from './events.ts';
 import { createDeadline, OutOfTimeError } from './deadline.ts';
+import { BusyError, type FlowControl } from './flow-control.ts';
 import { GuardSourceError } from './guard-source.ts';
 import {
   formatDryRunNotice,
@@ -25,7 +26,7 @@ import {
 } from './response.ts';
 import { reviewPodRequest, type PodReviewContext, type ReviewResult } from './review.ts';
 import { createReviewHandler, type ReceivedReview, type ReviewHandler } from './review-handler.ts';
-import { parsePodRequest, type GuardedRequest } from './request.ts';
+import { parsePodRequest, type GuardedRequest, type ReviewTiming, type TargetPod } from './request.ts';
 import type { RecordIncident, TrialOperation } from './trial-incident.ts';
 
 /** The dependencies of the pod webhook. */
@@ -38,9 +39,14 @@ export interface PodHandlerContext extends PodReviewContext {
   readonly recordDecision?: (record: DecisionRecord) => void;
   /** A monotonic clock in milliseconds; the same one that `arrivedAtMs` was read from. */
   readonly monotonicMs: () => number;
+  /** If absent, every review starts at once. */
+  readonly flowControl?: FlowControl;
+  /** Guesses without any I/O whether the pod runs a member. This only chooses the queue of its eviction. */
+  readonly isKnownMember?: (pod: TargetPod) => boolean;
 }
 
 const INTERNAL_ERROR_DENIAL = 'etcd-guard failed to evaluate this request. Next: retry; its log has the cause.';
+const BUSY_WARNING = 'etcd-guard (audit mode) is busy, and did not review this eviction.';
 
 /** The reasons for allowing a request without having verified that etcd can spare the member. */
 const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Suspended', 'BreakGlass', 'ExemptCaller', 'Unverifiable']);
@@ -52,14 +58,57 @@ export function createPodReviewHandler(context: PodHandlerContext): ReviewHandle
   return createReviewHandler<GuardedRequest>({
     parse: parsePodRequest,
     async evaluate(review) {
-      const { request, timing } = review;
       context.metrics.recordReviewStarted();
-      const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, context.monotonicMs);
-      return finishReview(review, await reviewPodRequest(request, context, deadline), context);
+      return finishReview(review, await scheduleReview(review, context), context);
     },
-    onError: (review, error, message) => failReview(review, error, message ?? INTERNAL_ERROR_DENIAL, context),
+    onError: (review, error, message) =>
+      error instanceof BusyError
+        ? turnAway(review, error, context)
+        : failReview(review, error, message ?? INTERNAL_ERROR_DENIAL, context),
     onMalformed: () => context.metrics.recordBadRequest(),
   });
+}
+
+function scheduleReview(
+  { request, timing }: ReceivedReview<GuardedRequest>,
+  context: PodHandlerContext,
+): Promise<ReviewResult> {
+  const { flowControl, isKnownMember } = context;
+  if (flowControl === undefined) return runReview(request, timing, context);
+  if (getApiOperation(request) !== 'Eviction') return flowControl.runAtOnce(() => runReview(request, timing, context));
+  const queue = isKnownMember?.(request) === true ? 'members' : 'otherPods';
+  return flowControl.runQueued(queue, timing, (timingWithWait) => runReview(request, timingWithWait, context));
+}
+
+async function runReview(
+  request: GuardedRequest,
+  { timeoutMs, arrivedAtMs, wasQueued }: ReviewTiming,
+  context: PodHandlerContext,
+): Promise<ReviewResult> {
+  const deadline = createDeadline(timeoutMs, arrivedAtMs, context.monotonicMs);
+  try {
+    return await reviewPodRequest(request, { ...context, wasQueued }, deadline);
+  } catch (error) {
+    throw wasQueued && deadline.isNear && isTransientFailure(error) ? new BusyError() : error;
+  }
+}
+
+/** Answers an eviction that there was no time for. It gets no Event, whose write would add to the load. */
+function turnAway(
+  review: ReceivedReview<GuardedRequest>,
+  error: BusyError,
+  context: PodHandlerContext,
+): ReviewResponse {
+  const { reviewId, request } = review;
+  const reason = 'Busy';
+  recordMetrics(review, { guard: null, decision: 'error', reason }, context);
+  reportSafely(context, () => context.log.warn(getLogFields(request), 'too busy to review an eviction'));
+  const message = `${error.message} Next: retry, as kubectl drain does by itself.`;
+  // Released commands would take any other answer to a dry run for a verdict.
+  if (request.dryRun) return errored(reviewId, message);
+  if (context.mode === 'audit')
+    return allowed(reviewId, { warnings: [BUSY_WARNING], audit: { decision: 'allow', reason } });
+  return denied(reviewId, { operation: 'eviction', message, reason, audit: { decision: 'deny', reason } });
 }
 
 function finishReview(
@@ -126,7 +175,7 @@ function buildVerdictResponse(reviewId: ReviewId, request: GuardedRequest, resul
 /** Records the metrics of a finished review and returns its duration in milliseconds. */
 function recordMetrics(
   { request, timing }: ReceivedReview<GuardedRequest>,
-  { guard, decision, reason }: Pick<DecisionRecord, 'guard' | 'decision' | 'reason'>,
+  { guard, decision, reason }: Pick<AdmissionRecord, 'guard' | 'decision' | 'reason'>,
   { metrics, monotonicMs }: PodHandlerContext,
 ): number {
   const durationMs = monotonicMs() - timing.arrivedAtMs;
@@ -178,7 +227,7 @@ function reportSkippedTransfer(
   { recordIncident }: PodHandlerContext,
 ): void {
   const { user, dryRun } = request;
-  const operation = getTrialOperation(request);
+  const operation = getApiOperation(request);
   recordIncident?.({ outcome: { kind: 'transfer' }, operation, involvedObjects, caller: user.name, dryRun });
 }
 
@@ -189,7 +238,7 @@ function reportAudited(
 ): void {
   const { namespace, user, dryRun } = request;
   const description = describeRequest(request);
-  const operation = getTrialOperation(request);
+  const operation = getApiOperation(request);
   reportAuditedDenial(
     { ...denial, kind: 'Pod', namespace, description, operation, caller: user.name, dryRun },
     context,
@@ -197,7 +246,7 @@ function reportAudited(
 }
 
 /** An update that restarts or terminates etcd is reviewed as an eviction, but no drain retries it. */
-function getTrialOperation({ operation, restart, activeDeadlineAtMs }: GuardedRequest): TrialOperation {
+function getApiOperation({ operation, restart, activeDeadlineAtMs }: GuardedRequest): TrialOperation {
   if (operation === 'delete') return 'Deletion';
   return restart === true || activeDeadlineAtMs !== undefined ? 'Update' : 'Eviction';
 }

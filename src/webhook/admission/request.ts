@@ -11,6 +11,8 @@ import type { ReviewId } from './response.ts';
 export interface ReviewTiming {
   readonly timeoutMs: number;
   readonly arrivedAtMs: number;
+  /** Set if the review had to wait for others before it could start. */
+  readonly wasQueued?: true;
 }
 
 /** The fields that all AdmissionReviews have, whatever their resource. */

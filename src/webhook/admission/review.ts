@@ -7,6 +7,7 @@ import type { Logger } from '../../telemetry/logger.ts';
 import { assumeTransfer } from './assumed-transfer.ts';
 import { withDeadline, type Deadline } from './deadline.ts';
 import { hasLostVoters } from './expected-voters.ts';
+import { BusyError } from './flow-control.ts';
 import {
   toGuardReference,
   type GuardedTarget,
@@ -51,6 +52,8 @@ export interface PodReviewContext {
   readonly log?: Logger;
   /** The default is `enforce`. */
   readonly mode?: Mode;
+  /** True if part of the review's time was spent in a queue. */
+  readonly wasQueued?: boolean | undefined;
 }
 
 /**
@@ -92,6 +95,8 @@ class PodReview implements PodReviewKind {
    * set to `list` once the review needs all of them.
    */
   #readBy?: GuardLookup;
+  /** True once the facts for choosing a successor have been added to the pods of the current read. */
+  #hasSuccessorFacts = false;
 
   constructor(request: GuardedRequest, context: PodReviewContext, deadline: Deadline) {
     this.dryRun = request.dryRun;
@@ -132,6 +137,7 @@ class PodReview implements PodReviewKind {
   }
 
   buildSituation({ target, clusters }: GuardedTarget, evidence: Evidence): Situation {
+    this.#hasSuccessorFacts = false;
     const nowMs = this.#context.nowMs();
     const { restart, activeDeadlineAtMs = 0 } = this.#request;
     const endsTooLate = clusters.length > 0 && activeDeadlineAtMs > nowMs + MAX_END_DELAY_MS;
@@ -168,6 +174,7 @@ class PodReview implements PodReviewKind {
     if (decision.kind === 'handOff') {
       return { kind: 'custom', run: (cluster) => this.#handOff(decision, cluster, situation) };
     }
+    if (this.#mayBeCausedByQueue(decision)) throw new BusyError();
     const result = this.#buildResult(decision, situation, snapshot);
     if (decision.kind === 'deny') return { kind: 'conclude', result };
     const situationWithRequest = { ...situation, request: this.#request };
@@ -203,6 +210,15 @@ class PodReview implements PodReviewKind {
     return isAnotherPodStopped && countAllowedDisruptions(view) === 0;
   }
 
+  /**
+   * True if the verdict may only reflect the time lost in the queue. That must neither be blamed on etcd, nor allow the
+   * eviction under `unknown: Allow`. A denial after a leadership transfer stands, because it reports that transfer.
+   */
+  #mayBeCausedByQueue({ kind, reason }: Verdict): boolean {
+    if (this.#context.wasQueued !== true || !this.#deadline.isNear) return false;
+    return kind === 'allow' ? reason === 'Unverifiable' : this.#transfer.state.kind === 'not-attempted';
+  }
+
   async #handOff(step: HandOffStep, cluster: GuardedCluster, situation: Situation): Promise<Situation | 'reread'> {
     await this.#transfer.run(step, buildReservation(this.#request, step), cluster, situation);
     const handOff = this.#transfer.state;
@@ -220,11 +236,10 @@ class PodReview implements PodReviewKind {
 
   /** If a successor is needed, adds the facts for choosing it: which pods are outdated or on a cordoned node. */
   async #withSuccessorFacts(cluster: GuardedCluster | undefined, situation: Situation): Promise<Situation> {
-    // This method replaces `situation.pods`, so a different array means that the facts have been read already.
-    const hasFacts = situation.pods !== cluster?.pods;
-    if (hasFacts || cluster.withSuccessorFacts === undefined || !needsSuccessor(situation)) {
+    if (this.#hasSuccessorFacts || cluster?.withSuccessorFacts === undefined || !needsSuccessor(situation)) {
       return situation;
     }
+    this.#hasSuccessorFacts = true;
     return { ...situation, pods: await cluster.withSuccessorFacts(this.#deadline.callTimeoutMs()) };
   }
 

@@ -30,6 +30,8 @@ tests:
         values: '3+0x45'
       - series: 'etcdguard_admission_requests_total{operation="delete",decision="error",reason="BadRequest",dry_run="false",instance="10.0.0.1:8080"}'
         values: '0+5x45'
+      - series: 'etcdguard_admission_requests_total{operation="eviction",decision="error",reason="Busy",dry_run="false",instance="10.0.0.1:8080"}'
+        values: '0+5x45'
       - series: 'etcdguard_admission_requests_total{operation="delete",decision="deny",reason="QuorumAtRisk",dry_run="false",instance="10.0.0.1:8080"}'
         values: '0+5x45'
     alert_rule_test:

@@ -86,6 +86,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/node-releases.test.ts': [...KUBERNETES, 'other Nodes'],
   'test/e2e/observing.test.ts': [...KUBERNETES, 'jq'],
   'test/e2e/operators.test.ts': [...CONTROLLERS, 'helm', 'linux'],
+  'test/e2e/overload.test.ts': [...CONTROLLERS, 'helm'],
   'test/e2e/proxy.test.ts': [...KUBERNETES, 'linux'],
   'test/e2e/restarts.test.ts': KUBERNETES,
   'test/e2e/rollback.test.ts': [...CONTROLLERS, 'helm', 'history'],

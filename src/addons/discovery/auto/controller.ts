@@ -1,5 +1,6 @@
 import { toApiError } from '../../../kubernetes/api/api.ts';
 import { WorkQueue } from '../../../concurrency/work-queue.ts';
+import type { IsBusy } from '../../../concurrency/yield.ts';
 import { WarningThrottle } from '../../../telemetry/warnings.ts';
 import { Backoff } from './backoff.ts';
 import { buildFindingEvent, isUnprotected, type Finding } from './findings.ts';
@@ -8,7 +9,9 @@ import { QuorumPolicy } from './quorum-policy.ts';
 import { reconcile, type ReconcileContext } from './reconcile.ts';
 import { watchTriggers } from './triggers.ts';
 
-type ControllerContext = Omit<ReconcileContext, 'backoff' | 'labelBackoff' | 'quorumPolicy'>;
+interface ControllerContext extends Omit<ReconcileContext, 'backoff' | 'labelBackoff' | 'quorumPolicy'> {
+  readonly isBusy?: IsBusy | undefined;
+}
 
 const TIMING = { debounceMs: 500, minIntervalMs: 2_000, concurrency: 4 };
 /**
@@ -39,7 +42,7 @@ const NO_RETRY_REASONS: ReadonlySet<Finding['reason']> = new Set([
 export class AutoProtectController {
   readonly #context: ReconcileContext;
   readonly #warnings: WarningThrottle;
-  readonly #queue = new WorkQueue((namespace) => this.#reconcileNamespace(namespace), TIMING);
+  readonly #queue: WorkQueue;
   readonly #triggers: { stop(): void };
   /** The findings of the last reconcile, by namespace. */
   readonly #findings = new Map<string, readonly Finding[]>();
@@ -55,6 +58,7 @@ export class AutoProtectController {
       labelBackoff: new LabelBackoff(),
       quorumPolicy: new QuorumPolicy(),
     };
+    this.#queue = new WorkQueue((namespace) => this.#reconcileNamespace(namespace), TIMING, context.isBusy);
     this.#warnings = new WarningThrottle(context.log);
     this.#triggers = watchTriggers(
       context.api,

@@ -22,7 +22,7 @@ import { isCoveredByWebhook, buildLockStatus, findEnforcementGap, type LockFindi
 import { NAMESPACES } from '../../../kubernetes/api/resources.ts';
 
 /** The dependencies of the status reconciler. */
-interface LockStatusContext extends Pick<AddOnContext, 'mode' | 'mayWrite' | 'log'> {
+interface LockStatusContext extends Pick<AddOnContext, 'mode' | 'mayWrite' | 'isBusy' | 'log'> {
   readonly api: KubernetesApi;
   readonly discovery: ResourceDiscovery;
   /** The ValidatingWebhookConfiguration of the webhook that enforces locks. */
@@ -45,7 +45,7 @@ export class LockStatusReconciler {
   readonly #warnings: WarningThrottle;
   readonly #locks: Informer<ParsedLock>;
   readonly #counter: MatchCounter;
-  readonly #queue = new WorkQueue((key) => this.#reconcile(key), TIMING);
+  readonly #queue: WorkQueue;
   /** When this reconciler last wrote each lock's status, on the monotonic clock. */
   readonly #lastWriteTimes = new Map<string, number>();
   /** Namespaces are watched for their labels, which decide where locks are enforced. */
@@ -55,6 +55,7 @@ export class LockStatusReconciler {
   constructor(context: LockStatusContext) {
     const { api, log, isEnabled } = context;
     this.#context = context;
+    this.#queue = new WorkQueue((key) => this.#reconcile(key), TIMING, context.isBusy);
     this.#warnings = new WarningThrottle(log);
     this.#locks = new Informer(
       api,

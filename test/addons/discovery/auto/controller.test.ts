@@ -1331,3 +1331,12 @@ describe('the size limit of a namespace', () => {
     expect(listReasons()).toEqual([reason]);
   });
 });
+
+test('a replica that stays busy protects a new etcd cluster half a minute later', async () => {
+  start({ isBusy: () => true });
+  install();
+  await advanceSeconds(25);
+  expect(listWrites()).toEqual([]);
+  await advanceSeconds(10);
+  expect(findGuard()).toMatchObject({ kind: 'EtcdGuard' });
+});

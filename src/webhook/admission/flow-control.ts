@@ -1,0 +1,145 @@
+import { ExpectedError } from '../../text/error.ts';
+import type { ReviewTiming } from './request.ts';
+
+/*
+ * Bounds the work in progress, so that a replica that is short of CPU still answers in time (docs/dev/adr/0026). A
+ * running review occupies a seat. Evictions wait for a free one, and all other reviews start at once.
+ */
+
+/** The seats of each queue. More would not raise the throughput, but would delay etcd's answers. */
+export const SEATS = 8;
+/** Once the process has been idle for this long during a review, that review is only waiting, and gives up its seat. */
+const MAX_SEAT_IDLE_MS = 200;
+/** How often the queues are checked, since neither idle time nor the end of a backlog causes an event. */
+const DISPATCH_INTERVAL_MS = 25;
+
+/**
+ * The share of the caller's timeout for which an eviction may wait in each queue. A member's review must have time left
+ * to wait for a member in two rounds. That of another pod makes a single API call.
+ */
+const MAX_WAIT_SHARES = { members: 0.4, otherPods: 0.8 };
+
+export type QueueName = keyof typeof MAX_WAIT_SHARES;
+
+/** An eviction waited too long for its review. This says nothing about etcd. */
+export class BusyError extends ExpectedError {
+  override readonly name = 'BusyError';
+
+  constructor() {
+    super('etcd-guard is busy, and had no time to review this eviction.');
+  }
+}
+
+/** The connections that the server has not accepted yet. */
+export interface PendingConnections {
+  readonly hasBacklog: boolean;
+  /** How long a request that arrives now may have waited for its connection. */
+  readonly waitMs: number;
+}
+
+interface Seat {
+  /** Null for a review that never queues. It counts against the seats of both queues. */
+  readonly queue: QueueName | null;
+  readonly idleAtStartMs: number;
+}
+
+interface Waiter {
+  readonly queue: QueueName;
+  readonly untilMs: number;
+  readonly start: () => void;
+  readonly reject: (error: BusyError) => void;
+}
+
+export class FlowControl {
+  readonly #connections: PendingConnections;
+  readonly #getIdleMs: () => number;
+  /** Both sets are ordered oldest first. */
+  readonly #seats = new Set<Seat>();
+  readonly #waiters = new Set<Waiter>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(connections: PendingConnections, getIdleMs = () => performance.eventLoopUtilization().idle) {
+    this.#connections = connections;
+    this.#getIdleMs = getIdleMs;
+  }
+
+  /** True while reviews need all of the CPU, so that periodic checks should yield. */
+  get isBusy(): boolean {
+    this.#freeIdleSeats();
+    return this.#waiters.size > 0 || this.#seats.size >= SEATS;
+  }
+
+  /** Starts a review whose caller may not retry. */
+  runAtOnce<T>(review: () => T | Promise<T>): Promise<T> {
+    return this.#run(null, review);
+  }
+
+  /**
+   * Starts the review of an eviction when a seat is free, or rejects with a BusyError if none is free in time. `review`
+   * gets the timing that includes the wait.
+   */
+  runQueued<T>(queue: QueueName, timing: ReviewTiming, review: (timing: ReviewTiming) => Promise<T>): Promise<T> {
+    const isFirst = ![...this.#waiters].some((waiter) => waiter.queue === queue);
+    if (isFirst && this.#hasFreeSeat(queue, SEATS)) return this.#run(queue, () => review(timing));
+    const arrivedAtMs = timing.arrivedAtMs - this.#connections.waitMs;
+    const untilMs = arrivedAtMs + timing.timeoutMs * MAX_WAIT_SHARES[queue];
+    return new Promise((resolve, reject) => {
+      const start = (): void => resolve(this.#run(queue, () => review({ ...timing, arrivedAtMs, wasQueued: true })));
+      this.#waiters.add({ queue, untilMs, start, reject });
+      if (this.#waiters.size === 1) this.#scheduleDispatch(DISPATCH_INTERVAL_MS);
+    });
+  }
+
+  // Not async, because a suspended async function would keep the review's body in memory.
+  #run<T>(queue: QueueName | null, review: () => T | Promise<T>): Promise<T> {
+    const seat = { queue, idleAtStartMs: this.#getIdleMs() };
+    this.#seats.add(seat);
+    return this.#releaseAfter(seat, new Promise<T>((resolve) => resolve(review())));
+  }
+
+  async #releaseAfter<T>(seat: Seat, result: Promise<T>): Promise<T> {
+    try {
+      return await result;
+    } finally {
+      this.#seats.delete(seat);
+      // The answer is sent before the next review starts.
+      this.#scheduleDispatch(0);
+    }
+  }
+
+  #scheduleDispatch(delayMs: number): void {
+    clearTimeout(this.#timer);
+    if (this.#waiters.size > 0) this.#timer = setTimeout(() => this.#dispatch(), delayMs);
+  }
+
+  #dispatch(): void {
+    // Each running review lengthens the turns of the event loop, and so slows down the accepts.
+    const seats = this.#connections.hasBacklog ? 0 : SEATS;
+    const fullQueues = new Set<QueueName>();
+    const nowMs = performance.now();
+    for (const waiter of this.#waiters) {
+      if (nowMs >= waiter.untilMs) {
+        this.#waiters.delete(waiter);
+        waiter.reject(new BusyError());
+      } else if (!fullQueues.has(waiter.queue) && this.#hasFreeSeat(waiter.queue, seats)) {
+        this.#waiters.delete(waiter);
+        waiter.start();
+      } else {
+        fullQueues.add(waiter.queue);
+      }
+    }
+    this.#scheduleDispatch(DISPATCH_INTERVAL_MS);
+  }
+
+  /** One review of each queue may always run, so that neither deletions nor new connections can stop a drain. */
+  #hasFreeSeat(queue: QueueName, seats: number): boolean {
+    this.#freeIdleSeats();
+    const taken = [...this.#seats].filter((seat) => seat.queue === queue || seat.queue === null);
+    return taken.length < seats || taken.every((seat) => seat.queue === null);
+  }
+
+  #freeIdleSeats(): void {
+    const cutoffMs = this.#getIdleMs() - MAX_SEAT_IDLE_MS;
+    for (const seat of this.#seats) if (seat.idleAtStartMs <= cutoffMs) this.#seats.delete(seat);
+  }
+}

@@ -1,0 +1,48 @@
+import { expect, inject, onTestFinished, test } from 'vitest';
+import { createEtcd, createOtherPod } from '../../bench/tenants.ts';
+import { LASTING_LEADER, startEtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import { AutoProtected } from '../harness/installations/auto-protected.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
+
+const NAMESPACE = '/api/v1/namespaces/default';
+const HOSTS = ['127.0.0.231', '127.0.0.232', '127.0.0.233'];
+/** Each review waits for a member that hangs, so no machine can start this many in time. */
+const EVICTIONS = 300;
+
+test('a replica with too many evictions turns some away, and still gives other requests their verdicts', async () => {
+  const cluster = await AutoProtected.start(inject('program'));
+  onTestFinished(() => cluster.stop());
+  const clientPort = await findFreePort(HOSTS[0]);
+  const etcd = await startEtcdCluster({ ...LASTING_LEADER, members: 3, hosts: HOSTS, clientPort });
+  onTestFinished(() => etcd.stop());
+  await etcd.moveLeader('etcd-0');
+  const { admin } = cluster.api;
+  await createEtcd(admin, etcd, { namespace: 'default', name: 'etcd' });
+  await createOtherPod(admin, { namespace: 'default', name: 'shop-0' });
+  await expect
+    .poll(() => admin.list('/apis/etcd-guard.io/v1alpha1/etcdguards'), { timeout: 60_000 })
+    .toMatchObject([{ status: { health: '3/3' } }]);
+  const evict = (name: string): Promise<string> =>
+    admin.requestText('POST', `${NAMESPACE}/pods/${name}/eviction`, { metadata: { name } }).catch(String);
+
+  etcd.pauseMember('etcd-2');
+  const evictions = Array.from({ length: EVICTIONS }, () => evict('etcd-1'));
+  await Promise.race(evictions);
+  const [leader, claim] = await Promise.all([
+    admin.delete(`${NAMESPACE}/pods/etcd-0`).catch(String),
+    admin.delete(`${NAMESPACE}/persistentvolumeclaims/data-etcd-0`).catch(String),
+    admin.patch('/apis/apps/v1/namespaces/default/statefulsets/etcd', { spec: { replicas: 1 } }),
+    evict('shop-0'),
+  ]);
+
+  expect(leader).toContain('Reason: LeaderProtected');
+  expect(claim).toContain('Reason: QuorumAtRisk');
+  const answers = await Promise.all(evictions);
+  expect(answers).toContainEqual(expect.stringMatching(/429.*Reason: Busy/s));
+  expect(answers).toContainEqual(expect.stringContaining('Reason: QuorumAtRisk'));
+  expect(answers).not.toContainEqual(expect.stringContaining('Success'));
+  // These two are allowed, as they would be without a review.
+  const metrics = await cluster.readMetrics();
+  expect(metrics).toMatch(/^etcdguard_statefulset_reviews_total.*reason="QuorumAtRisk".* 1$/m);
+  expect(metrics).toMatch(/^etcdguard_admission_requests_total.*reason="NotGuarded".* 1$/m);
+}, 180_000);
