@@ -21,7 +21,9 @@ export function buildGuardObjects(cluster: DiscoveredCluster, members: MembersSp
  * deploy/webhook/components/secrets.
  */
 function buildReadRbac({ name, namespace }: DiscoveredCluster, members: MembersSpec): readonly Json[] {
-  const rules = Object.entries(listReferencedObjects(members))
+  const { secrets, configmaps } = listReferencedObjects(members);
+  const userSecrets = [members.tls, members.auth].flatMap((settings) => settings?.secretName ?? []);
+  const rules = Object.entries({ secrets: [...new Set([...secrets, ...userSecrets])], configmaps })
     // A rule with empty resourceNames would grant access to all objects.
     .filter(([, resourceNames]) => resourceNames.length > 0)
     .map(([resource, resourceNames]) => {

@@ -13,6 +13,7 @@ import { buildBudget, readDisruptionBudgets } from './budget.ts';
 import { buildGuardObjects } from './guard-objects.ts';
 import { keepDeletionProtection, proposePolicy } from './policy.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
+import { keepUserSecrets } from './user-secrets.ts';
 
 /** The objects that protect an etcd cluster, with notes for the user. */
 export interface Protection {
@@ -67,11 +68,14 @@ export async function proposeProtection(
   } = await discoverConnection(cluster, namespace.namespaceData, testConnection);
   if (connectionObstacle !== null) return skip(connectionObstacle);
   const policy = await proposePolicy(cluster, testResult.kind === 'reached' ? testResult.voters : 0, reader);
-  const kept = keepDeletionProtection(namespace.guards.find(({ name }) => name === existingGuard));
-  const objects = buildGuardObjects(cluster, connection.spec, { ...policy.spec, ...kept.spec });
+  const existing = namespace.guards.find(({ name }) => name === existingGuard);
+  const kept = keepDeletionProtection(existing);
+  const { members, notes: secretNotes } = keepUserSecrets(connection.spec, existing);
+  const objects = buildGuardObjects(cluster, members, { ...policy.spec, ...kept.spec });
   const notes = [
     ...connection.notes,
     testResult.message,
+    ...secretNotes,
     ...warnOfVotersWithoutPod(testResult, policy.size, cluster.members.length),
     ...policy.notes,
     ...kept.notes,

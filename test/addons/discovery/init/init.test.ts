@@ -169,6 +169,19 @@ describe('etcd-guard init', () => {
     expect(out.includes('deletionProtection')).toBe(name === undefined);
   });
 
+  test.each([
+    ['auth', 'http', true],
+    ['tls', 'https', true],
+    ['tls', 'http', false],
+  ])("keeps a user's %s.secretName, with a Role, if etcd serves %s: %s", async (field, scheme, isKept) => {
+    const flags = PLAIN_FLAGS.replace("'--listen-client-urls=http", `--auto-tls, '--listen-client-urls=${scheme}`);
+    const guard = guardObject({ spec: { members: { [field]: { secretName: 'mine' } } } });
+    const { out, err } = await run(new FakeKubernetes(...buildPods(flags), guard));
+    expect(out.includes(`    ${field}:\n      secretName: mine\n  policy:`)).toBe(isKept);
+    expect(/resourceNames:\s+- mine\n/.test(out)).toBe(isKept);
+    expect(err.includes('Secret mine')).toBe(isKept);
+  });
+
   test('prints the port when it is not the default', async () => {
     const kubernetes = new FakeKubernetes(...buildPods(PLAIN_FLAGS.replace(':2379', ':4001')));
     expect((await run(kubernetes)).out).toContain('  members:\n    port: 4001\n');
