@@ -10,3 +10,8 @@ test.each([
   const commands = text.match(/init .*\| kubectl apply/g);
   expect(commands?.filter((command) => !command.includes(' -n '))).toEqual([]);
 });
+
+test("the chart's notes keep the other values wherever they set one", () => {
+  const lines = readPage('deploy/chart/templates/NOTES.txt').match(/.*--set .*/g);
+  expect(lines?.filter((line) => !line.includes('--reset-then-reuse-values'))).toEqual([]);
+});

@@ -356,7 +356,7 @@ describe('an installation', () => {
       async () => {
         const tag = await buildImage();
         const [upgrade = ''] = readUpgradeBlocks('With kubectl');
-        const commands = `tag=${tag}\n${upgrade.replace('../deploy', `../deploy/${folder}`)}`;
+        const commands = `tag=${tag}\n${upgrade.replace('DIRECTORY', `deploy/${folder}`)}`;
         expect(await findFaults(() => paste(commands))).toEqual([]);
         expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
       },

@@ -167,7 +167,7 @@ test('the commands of docs/audit-mode.md for kustomize switch to audit mode and 
   await paste('kubectl label namespace default etcd-guard.io/protect=enabled');
   await expect.poll(deleteLeader, POLL).toEqual(denied('leader-floor.etcd-guard.io'));
 
-  const commands = readCommands('With kustomize').join('\n').replace('[../deploy]', '[../local]');
+  const commands = readCommands('With kustomize').join('\n').replace('DIRECTORY', 'local');
   // No controller runs the Deployment.
   await paste(commands.replace(/ && kubectl .* rollout status .*/, ''));
   await expect.poll(deleteLeader, POLL).toEqual(reported('(LeaderProtected): etcd-0 is labelled'));

@@ -20,14 +20,14 @@ export function readOffSwitchArguments(hasPolicies: boolean): readonly string[] 
 }
 
 /**
- * Returns the commands of a section of a page, without those of its subsections: each fenced block that names no
- * language. A block in a numbered step loses its indentation.
+ * Returns the commands of a section of a page, without those of its subsections: each fenced block that names this
+ * language, by default none. A block in a numbered step loses its indentation.
  */
-export function readBlocks(page: string, heading: string): readonly string[] {
+export function readBlocks(page: string, heading: string, language = ''): readonly string[] {
   const sections = readPage(page).split(/^#+ /m);
   const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
   const blocks = [...section.matchAll(/^( *)```(.*)\n([^]*?)^\1```$/gm)]
-    .filter(([, , language]) => language === '')
+    .filter(([, , named]) => named === language)
     .map(([, indent = '', , block = '']) => block.replaceAll(new RegExp(`^${indent}`, 'gm'), ''));
   if (blocks.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
   return blocks;

@@ -51,6 +51,8 @@ const NIGHTLY_FILES = new Set(
     'e2e/chart-after-repair',
     // It varies kubectl's preferences and version, and runs no webhook.
     'e2e/kuberc',
+    // It takes minutes, because it runs the manual's commands on several installations.
+    'e2e/documented-changes',
   ].map((name) => `test/${name}.test.ts`),
 );
 

@@ -1,0 +1,235 @@
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
+import packageJson from '../../package.json' with { type: 'json' };
+import { readBlocks } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
+import {
+  InstallationInUse,
+  NEW_TAG,
+  REGISTRY,
+  type StartingPoint,
+} from '../harness/installations/installation-in-use.ts';
+import { listChanges, readSettings, type Settings } from '../harness/installations/settings.ts';
+
+// Pastes the manual's commands into installations that are in use, and compares their settings before and after.
+// Each row starts from the state that the rows above it have left.
+
+type Mode = StartingPoint['mode'];
+/** `changes` has every setting that may differ afterwards, with its new value. Null means that it is removed. */
+type Row = readonly [title: string, commands: string, changes: Settings];
+
+const MINUTES_MS = 300_000;
+
+/** Returns the first block of commands under this heading that contains the text. */
+function findBlock(page: string, heading: string, text = ''): string {
+  const block = readBlocks(`docs/${page}.md`, heading).find((commands) => commands.includes(text));
+  if (block === undefined) throw new Error(`${page}.md has no "${text}" under "${heading}"`);
+  return block;
+}
+
+function setValue(assignment: string): string {
+  return findBlock('install/kustomize', 'With Helm').replace('KEY=VALUE', assignment);
+}
+
+const REMOVE_WEBHOOKS = findBlock('guard-down', 'Allow deletions meanwhile');
+const REPLACE_CA = findBlock('certificates', 'Replace the CA immediately');
+const HELM_REAPPLY = /`(helm upgrade etcd-guard .*?)`/.exec(readPage('docs/certificates.md'))?.[1] ?? 'false';
+const INIT = findBlock('protect-your-etcd', 'Create the EtcdGuard', '| kubectl apply');
+
+const GUARD_ROWS: readonly Row[] = [
+  ['suspending', findBlock('lift-protection', 'Suspend an EtcdGuard', '"suspend":true'), { 'spec.suspend': true }],
+  ['resuming', findBlock('lift-protection', 'Suspend an EtcdGuard', '"suspend":false'), { 'spec.suspend': false }],
+  [
+    'turning deletion protection off',
+    findBlock('remove-etcd', 'Remove the data and the EtcdGuard', 'patch'),
+    { 'spec.policy.deletionProtection': false },
+  ],
+  [
+    'turning deletion protection on',
+    findBlock('deletion-protection', 'Turn it on', 'patch'),
+    { 'spec.policy.deletionProtection': true },
+  ],
+  ['removing the report of a trial', findBlock('audit-mode', 'Switch to enforcing', 'patch'), {}],
+];
+
+const ADD_PASSWORD = readBlocks('docs/etcdguard.md', 'Add a password', 'sh').join('');
+const ADDED_PASSWORD: Settings = {
+  'spec.members.auth.secretName': 'etcd-guard-auth',
+  'spec.members.auth.password.name': null,
+  'spec.members.auth.password.key': null,
+};
+
+/** Returns the settings that a switch to this mode changes. */
+function listModeChanges(mode: Mode): Settings {
+  const isAudit = mode === 'audit';
+  const webhooks = ['pods', 'pods.auto', 'claims', 'claims.auto'];
+  return {
+    'args.--mode': isAudit ? 'audit' : null,
+    ...Object.fromEntries(webhooks.map((name) => [`failurePolicy.${name}.etcd-guard.io`, isAudit ? 'Ignore' : 'Fail'])),
+    'actions.deletion-protection.etcd-guard.io': isAudit ? ['Warn', 'Audit'] : ['Deny'],
+    'actions.deletion-protection-or-missing-crd.etcd-guard.io': isAudit ? null : ['Deny'],
+  };
+}
+
+/** Returns the rows that switch to the other mode, and back to this one. */
+function listModeRows(mode: Mode, commands: Readonly<Record<Mode, string>>): readonly Row[] {
+  const modes = [mode === 'audit' ? 'enforce' : 'audit', mode] as const;
+  return modes.map((next) => [`switching to ${next}`, commands[next], listModeChanges(next)]);
+}
+
+const HELM_SWITCHES = {
+  audit: findBlock('audit-mode', 'Switch back to audit mode'),
+  enforce: findBlock('audit-mode', 'Switch to enforcing', 'helm'),
+};
+const HELM_UPGRADE: Row = [
+  'upgrading',
+  findBlock('upgrading', 'With Helm'),
+  { image: `${REGISTRY}/etcd-guard:${NEW_TAG}` },
+];
+
+function listHelmRows(mode: Mode): readonly Row[] {
+  return [
+    HELM_UPGRADE,
+    [
+      'rolling back',
+      findBlock('upgrading', 'With Helm', 'rollback').replace('REVISION', '1'),
+      { image: `${REGISTRY}/etcd-guard:${packageJson.version}` },
+    ],
+    ...listModeRows(mode, HELM_SWITCHES),
+    ['setting the value for deletion protection', findBlock('deletion-protection', 'Turn it on', 'helm'), {}],
+    [
+      'setting a CPU limit',
+      findBlock('install/platforms', 'CPU quotas and LimitRanges', 'helm'),
+      { 'resources.limits.cpu': '1' },
+    ],
+    ['setting a value', setValue('resources.limits.memory=768Mi'), { 'resources.limits.memory': '768Mi' }],
+    ['turning monitoring on', findBlock('metrics', 'With kube-prometheus-stack', 'helm'), {}],
+    ['switching off and on', REMOVE_WEBHOOKS + findBlock('guard-down', 'Switch etcd-guard on again'), {}],
+    ['rotating the CA', findBlock('certificates', 'Replace the CA'), {}],
+    ['replacing the CA immediately', REPLACE_CA.replaceAll(/kubectl apply -k DIRECTORY( --\S+)?/g, HELM_REAPPLY), {}],
+    [
+      'enabling locks',
+      findBlock('locks', 'Enable locks'),
+      {
+        'args.--exclusive-locks': true,
+        'failurePolicy.locks.etcd-guard.io': mode === 'audit' ? 'Ignore' : 'Fail',
+        'failurePolicy.status.locks.etcd-guard.io': 'Ignore',
+        'conditions.locks.etcd-guard.io': expect.anything(),
+      },
+    ],
+  ];
+}
+
+/** Returns the command that saves the page's example values, edited as its comments say. */
+function saveValues(mode: Mode): string {
+  const values = readBlocks('docs/upgrading.md', 'From kubectl to Helm', 'yaml')
+    .join('')
+    .replace('TAG', packageJson.version)
+    .replace('secrets: false', 'secrets: true')
+    .replace('mode: enforce', `mode: ${mode}`);
+  return `cat >etcd-guard-values.yaml <<END\n${values}END\n`;
+}
+
+function listKustomizeRows(mode: Mode): readonly Row[] {
+  const audit = readBlocks('docs/audit-mode.md', 'With kustomize').join('').replace('DIRECTORY', 'mine');
+  // The preview exits with 1 if it shows any change.
+  const moveToHelm = saveValues(mode) + readBlocks('docs/upgrading.md', 'From kubectl to Helm').join('');
+  return [
+    ...listModeRows(mode, { audit, enforce: 'kubectl apply -k mine' }),
+    ['switching off and on', `${REMOVE_WEBHOOKS}kubectl apply -k DIRECTORY`, {}],
+    ['replacing the CA immediately', REPLACE_CA, {}],
+    ['moving to Helm', moveToHelm, {}],
+    ...[HELM_UPGRADE, ...listModeRows(mode, HELM_SWITCHES)].map(([title, ...rest]): Row => [
+      `${title} after the move`,
+      ...rest,
+    ]),
+  ];
+}
+
+let installation: InstallationInUse;
+
+function useInstallation(start: StartingPoint): void {
+  beforeAll(async () => {
+    installation = await InstallationInUse.start(inject('program'), start);
+  }, MINUTES_MS);
+  afterAll(() => installation?.stop());
+}
+
+/** Expects that the commands change exactly these settings, and that etcd-guard reaches etcd afterwards. */
+async function expectChanges(commands: string, changes: Settings): Promise<void> {
+  const { admin } = installation.cluster.api;
+  const before = await readSettings(admin);
+  await installation.paste(commands);
+  // Auto-protect may react to the change.
+  await expect.poll(async () => listChanges(before, await readSettings(admin)), { timeout: 20_000 }).toEqual(changes);
+  await installation.waitUntilHealthy();
+  expect(listChanges(before, await readSettings(admin))).toEqual(changes);
+}
+
+async function expectCaBundle(file: string): Promise<void> {
+  const bundles = await installation.paste("kubectl get validatingwebhookconfigurations -o jsonpath='{..caBundle}'");
+  const decoded = new Set(bundles.split(' ').map((bundle) => atob(bundle).trim()));
+  expect([...decoded]).toEqual([await installation.paste(`cat ${file}`)]);
+}
+
+describe.each<StartingPoint>([
+  { installer: 'Helm', mode: 'enforce', helm: 4 },
+  { installer: 'Helm', mode: 'audit', helm: 3 },
+  { installer: 'kustomize', mode: 'enforce', helm: 3 },
+  { installer: 'kustomize', mode: 'audit', helm: 4 },
+])('installed by $installer in mode $mode, with Helm $helm', { timeout: MINUTES_MS }, (start) => {
+  useInstallation(start);
+
+  test.each<Row>([
+    ...GUARD_ROWS,
+    ['adding a password', ADD_PASSWORD, ADDED_PASSWORD],
+    ...(start.installer === 'Helm' ? listHelmRows(start.mode) : listKustomizeRows(start.mode)),
+    // As the page says, init's label and policy replace those of auto-protect.
+    [
+      "applying init's manifests",
+      INIT,
+      { label: 'enabled', 'spec.policy.shutdown': null, 'spec.members.port': expect.any(Number) },
+    ],
+  ])('%s keeps all other settings', async (_title, commands, changes) => {
+    await expectChanges(commands, changes);
+  });
+
+  // This comes last, because the harness mounts no Secrets, so the new replicas can't start.
+  test('a certificate of your own, and then a new CA, keep all other settings', async () => {
+    const { admin } = installation.cluster.api;
+    const before = await readSettings(admin);
+    await installation.paste(findBlock('certificates', 'Manage the certificate yourself'));
+    await expectCaBundle('certificates/ca.crt');
+    await installation.paste('scripts/webhook-certs.sh --secret etcd-guard-serving renewed');
+    await installation.paste(findBlock('certificates', 'Renew the certificate').replace('FILE', 'renewed/ca.crt'));
+    await installation.paste(findBlock('guard-down', 'Switch etcd-guard on again'));
+    await expectCaBundle('renewed/ca.crt');
+    expect(Object.keys(listChanges(before, await readSettings(admin)))).toEqual(['args.--tls-cert', 'args.--tls-key']);
+  });
+});
+
+describe('after a mistake', { timeout: MINUTES_MS }, () => {
+  useInstallation({ installer: 'kustomize', mode: 'enforce', helm: 4 });
+
+  test('in the chart values, the preview of the move to Helm shows what would be lost', async () => {
+    const preview = findBlock('upgrading', 'From kubectl to Helm', 'helm template');
+    const output = await installation.paste(`touch etcd-guard-values.yaml\n${preview.trim()} || true`);
+    const removed = output.match(/^- .*/gm)?.join('\n');
+    for (const text of [REGISTRY, 'imagePullSecrets', '--auto-protect', 'failurePolicy: Fail']) {
+      expect(removed).toContain(text);
+    }
+  });
+
+  test('in the directory, the move to Helm changes nothing', async () => {
+    const move = findBlock('upgrading', 'From kubectl to Helm', 'helm install').replaceAll('DIRECTORY', 'deploy');
+    await expectChanges(`${move.trim()} || true`, {});
+  });
+
+  test("that deletes the password's Secret, the rollout waits until the linked steps are taken", async () => {
+    const { api } = installation.cluster;
+    await installation.paste('kubectl delete secret root\nkubectl set env statefulset/etcd ETCD_ROOT_PASSWORD-');
+    const readDenials = () => installation.paste('kubectl get events --field-selector=reason=FailedDelete');
+    await expect.poll(readDenials, { timeout: 60_000, interval: 1_000 }).toContain('docs/etcdguard.md#add-a-password');
+    await expectChanges(ADD_PASSWORD, ADDED_PASSWORD);
+    expect(await api.kubectl('rollout', 'status', 'statefulset/etcd', '--timeout=200s')).toMatchObject({ exitCode: 0 });
+  });
+});

@@ -1,0 +1,186 @@
+import { execa } from 'execa';
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { delimiter, dirname, join } from 'node:path';
+import { stringify } from 'yaml';
+import { z } from 'zod';
+import packageJson from '../../../package.json' with { type: 'json' };
+import { ROOT } from '../../deploy/manifests.ts';
+import { readBlocks } from '../docs/installation-pages.ts';
+import { LASTING_LEADER, type EtcdCluster } from '../etcd/etcd-cluster.ts';
+import { createTemporaryDirectory } from '../processes/reaper.ts';
+import { until } from '../processes/until.ts';
+import { findHelmBinary, type HelmMajor } from '../programs/helm.ts';
+import { findLoginEtcd } from '../programs/login-etcd.ts';
+import { StatefulEtcd } from '../workloads/stateful-etcd.ts';
+import { InstalledGuard } from './installed-guard.ts';
+import { GUARD_PATH } from './settings.ts';
+
+export const REGISTRY = 'registry.example.com';
+/** The tag of the image to upgrade to. */
+export const NEW_TAG = 'next';
+const PASSWORD = 'secret';
+
+export interface StartingPoint {
+  readonly installer: 'Helm' | 'kustomize';
+  readonly mode: 'enforce' | 'audit';
+  readonly helm: HelmMajor;
+}
+
+/**
+ * The recommended installation with a private registry, and a checkout in which to paste the manual's commands.
+ * Auto-protect has created the EtcdGuard default/etcd, with TLS and a password.
+ */
+export class InstallationInUse {
+  readonly cluster: InstalledGuard;
+  readonly #start: StartingPoint;
+  readonly #program: string;
+  readonly #checkout: string;
+  readonly #cleanups: (() => Promise<unknown>)[] = [];
+
+  private constructor(cluster: InstalledGuard, start: StartingPoint, program: string, checkout: string) {
+    this.cluster = cluster;
+    this.#start = start;
+    this.#program = program;
+    this.#checkout = checkout;
+  }
+
+  static async start(program: string, start: StartingPoint): Promise<InstallationInUse> {
+    const checkout = await createTemporaryDirectory('checkout');
+    for (const name of ['deploy', 'scripts'])
+      await cp(join(ROOT, name), join(checkout.path, name), { recursive: true });
+    const cluster = await InstalledGuard.start({ [packageJson.version]: program, [NEW_TAG]: program });
+    const installation = new InstallationInUse(cluster, start, program, checkout.path);
+    installation.#cleanups.push(
+      () => cluster.stop(),
+      () => checkout.remove(),
+    );
+    await cluster.api.apply(buildMonitoringCrd('PodMonitor'), buildMonitoringCrd('PrometheusRule'));
+    await installation.#startEtcd();
+    await (start.installer === 'Helm' ? installation.#installChart() : installation.#installKustomization());
+    await installation.waitUntilHealthy();
+    return installation;
+  }
+
+  /** Fills in the manual's placeholders, runs the commands and returns their stdout. Rejects if one fails. */
+  async paste(commands: string): Promise<string> {
+    const { api } = this.cluster;
+    const { helm, mode } = this.#start;
+    const placeholders: Readonly<Record<string, string>> = {
+      CHART: 'deploy/chart',
+      DIRECTORY: mode === 'audit' ? 'audit' : 'mine',
+      NAME: 'etcd',
+      NAMESPACE: 'default',
+      NS: 'default',
+      PASSWORD,
+      REGISTRY,
+    };
+    const filledIn = commands.replaceAll(/\b[A-Z]+\b/g, (word) => placeholders[word] ?? word);
+    const script = `etcd-guard() { "$NODE" "$PROGRAM" "$@"; }\n${helm === 3 ? adaptToHelm3(filledIn) : filledIn}`;
+    const env = {
+      KUBECONFIG: api.kubeconfig,
+      HOME: this.#checkout,
+      PATH: [api.binaries, dirname(await findHelmBinary(helm)), process.env['PATH']].join(delimiter),
+      NODE: process.execPath,
+      PROGRAM: this.#program,
+      tag: NEW_TAG,
+    };
+    return (await execa('bash', ['-eo', 'pipefail', '-c', script], { cwd: this.#checkout, env })).stdout;
+  }
+
+  /** Waits until etcd-guard has rolled out, and reaches all members with the EtcdGuard's current spec. */
+  async waitUntilHealthy(): Promise<void> {
+    await this.cluster.waitForRollout();
+    const isHealthy = async () => {
+      const { metadata, status } = await this.cluster.api.admin.get(GUARD_PATH);
+      const { generation } = z.object({ generation: z.number() }).parse(metadata);
+      return status?.['health'] === '3/3' && status['observedGeneration'] === generation;
+    };
+    await until('the EtcdGuard reports three healthy members', isHealthy, { timeoutMs: 90_000, intervalMs: 500 });
+  }
+
+  async stop(): Promise<void> {
+    for (const cleanup of this.#cleanups) await cleanup();
+  }
+
+  async #installChart(): Promise<void> {
+    const install = readBlocks('README.md', 'Install it').find((block) => block.startsWith('helm install ')) ?? '';
+    const values = `imagePullSecrets[0].name=registry,autoProtect.secrets=true,mode=${this.#start.mode}`;
+    await this.paste(`${install.trim()} --set '${values}'`);
+  }
+
+  async #installKustomization(): Promise<void> {
+    const components = [
+      'match-conditions',
+      'deletion-protection',
+      'spread-by-revision',
+      'auto-protect',
+      'auto-protect-deletion-protection',
+      'auto-protect-secrets',
+      'etcd-only',
+      'fail-for-etcd',
+    ].map((name) => `../deploy/webhook/components/${name}`);
+    const kustomization = {
+      resources: ['../deploy/webhook'],
+      components: ['../deploy/components/private-registry', ...components],
+    };
+    await mkdir(join(this.#checkout, 'mine'));
+    await writeFile(join(this.#checkout, 'mine/kustomization.yaml'), stringify(kustomization));
+    const [startTrial = ''] = readBlocks('docs/audit-mode.md', 'With kustomize');
+    await this.paste(this.#start.mode === 'audit' ? startTrial.replace('DIRECTORY', 'mine') : 'kubectl apply -k mine');
+  }
+
+  async #startEtcd(): Promise<void> {
+    const { api } = this.cluster;
+    const auth = { username: 'root', password: PASSWORD };
+    const etcd = { ...LASTING_LEADER, tls: true, auth, binaries: await findLoginEtcd() };
+    const options = { name: 'etcd', firstHost: 221, guard: null, claims: true, etcd, spec: buildPodSpec };
+    const stateful = await StatefulEtcd.start(api, options);
+    this.#cleanups.unshift(() => stateful.stop());
+    const secrets = {
+      root: { password: PASSWORD },
+      tls: { 'ca.crt': await readFile(stateful.etcd.certificates?.caFile ?? '', 'utf8') },
+    };
+    for (const [name, stringData] of Object.entries(secrets)) {
+      await api.admin.create('/api/v1/namespaces/default/secrets', { metadata: { name }, stringData });
+    }
+    await stateful.apply();
+  }
+}
+
+/** Makes the two changes that the manual asks of Helm 3's users. */
+function adaptToHelm3(commands: string): string {
+  return commands.replaceAll(/(helm .*) --force-conflicts/g, '$1').replace('helm template', '$& --validate');
+}
+
+function buildPodSpec(etcd: EtcdCluster): unknown {
+  const container = {
+    name: 'etcd',
+    image: 'etcd:test',
+    command: [
+      'etcd',
+      '--data-dir=/data/etcd',
+      `--listen-client-urls=https://0.0.0.0:${etcd.member('etcd-0').port}`,
+      '--cert-file=/tls/tls.crt',
+      '--key-file=/tls/tls.key',
+    ],
+    env: [{ name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name: 'root', key: 'password' } } }],
+    volumeMounts: [
+      { name: 'data', mountPath: '/data' },
+      { name: 'tls', mountPath: '/tls' },
+    ],
+  };
+  return { containers: [container], volumes: [{ name: 'tls', secret: { secretName: 'tls' } }] };
+}
+
+/** Returns a CRD that accepts any object of this kind of the Prometheus operator. */
+function buildMonitoringCrd(kind: string): unknown {
+  const [plural, group] = [`${kind.toLowerCase()}s`, 'monitoring.coreos.com'];
+  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
+  const versions = [{ name: 'v1', served: true, storage: true, schema }];
+  return {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: `${plural}.${group}` },
+    spec: { group, scope: 'Namespaced', names: { kind, plural }, versions },
+  };
+}
