@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
-import { readBlocks } from '../harness/docs/installation-pages.ts';
-import { readPage } from '../harness/docs/pages.ts';
+import { readBlocks, readPage } from '../harness/docs/installation-pages.ts';
 import {
   InstallationInUse,
   NEW_TAG,
@@ -193,7 +192,7 @@ describe.each<StartingPoint>([
     await expectChanges(commands, changes);
   });
 
-  // This comes last, because the harness mounts no Secrets, so the new replicas can't start.
+  // This comes last, because the harness does not update a mounted Secret, so the replicas keep the first certificate.
   test('a certificate of your own, and then a new CA, keep all other settings', async () => {
     const { admin } = installation.cluster.api;
     const before = await readSettings(admin);
@@ -231,5 +230,11 @@ describe('after a mistake', { timeout: MINUTES_MS }, () => {
     await expect.poll(readDenials, { timeout: 60_000, interval: 1_000 }).toContain('docs/etcdguard.md#add-a-password');
     await expectChanges(ADD_PASSWORD, ADDED_PASSWORD);
     expect(await api.kubectl('rollout', 'status', 'statefulset/etcd', '--timeout=200s')).toMatchObject({ exitCode: 0 });
+  });
+
+  test('that leaves the EtcdGuard without a password, the same steps add one', async () => {
+    await installation.paste(`kubectl patch etcdguard NAME --type=merge -p '{"spec":{"members":{"auth":null}}}'
+      kubectl delete secret,role,rolebinding NAME-guard-auth --ignore-not-found`);
+    await expectChanges(ADD_PASSWORD, { 'spec.members.auth.secretName': 'etcd-guard-auth' });
   });
 });

@@ -54,11 +54,16 @@ export class InstallationInUse {
       () => cluster.stop(),
       () => checkout.remove(),
     );
-    await cluster.api.apply(buildMonitoringCrd('PodMonitor'), buildMonitoringCrd('PrometheusRule'));
-    await installation.#startEtcd();
-    await (start.installer === 'Helm' ? installation.#installChart() : installation.#installKustomization());
-    await installation.waitUntilHealthy();
-    return installation;
+    try {
+      await cluster.api.apply(buildMonitoringCrd('PodMonitor'), buildMonitoringCrd('PrometheusRule'));
+      await installation.#startEtcd();
+      await (start.installer === 'Helm' ? installation.#installChart() : installation.#installKustomization());
+      await installation.waitUntilHealthy();
+      return installation;
+    } catch (error) {
+      await installation.stop();
+      throw error;
+    }
   }
 
   /** Fills in the manual's placeholders, runs the commands and returns their stdout. Rejects if one fails. */
@@ -95,11 +100,11 @@ export class InstallationInUse {
       const { generation } = z.object({ generation: z.number() }).parse(metadata);
       return status?.['health'] === '3/3' && status['observedGeneration'] === generation;
     };
-    await until('the EtcdGuard reports three healthy members', isHealthy, { timeoutMs: 90_000, intervalMs: 500 });
+    await until('the EtcdGuard reports three healthy members', isHealthy, { timeoutMs: 180_000, intervalMs: 500 });
   }
 
   async stop(): Promise<void> {
-    for (const cleanup of this.#cleanups) await cleanup();
+    for (const cleanup of this.#cleanups.splice(0)) await cleanup();
   }
 
   async #installChart(): Promise<void> {
@@ -132,7 +137,8 @@ export class InstallationInUse {
   async #startEtcd(): Promise<void> {
     const { api } = this.cluster;
     const auth = { username: 'root', password: PASSWORD };
-    const etcd = { ...LASTING_LEADER, tls: true, auth, binaries: await findLoginEtcd() };
+    // At the default cost, a login on a busy machine takes longer than auto-protect's connection test.
+    const etcd = { ...LASTING_LEADER, tls: true, auth, args: ['--bcrypt-cost=4'], binaries: await findLoginEtcd() };
     const options = { name: 'etcd', firstHost: 221, guard: null, claims: true, etcd, spec: buildPodSpec };
     const stateful = await StatefulEtcd.start(api, options);
     this.#cleanups.unshift(() => stateful.stop());

@@ -1,3 +1,5 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { z } from 'zod';
 import { GUARD_USER } from './guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../kubernetes/kube-apiserver.ts';
@@ -5,9 +7,12 @@ import type { KubeObject } from '../kubernetes/kube-client.ts';
 import { startKubelet, type Kubelet, type RunningPod } from '../kubernetes/kubelet.ts';
 import { findFreePort } from '../network/loopback.ts';
 import { ManagedProcess } from '../processes/managed-process.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
 import { startServiceNetwork, type ServiceNetwork } from '../network/service-network.ts';
 
 const PODS = '/api/v1/namespaces/etcd-guard/pods';
+const SERVING_SECRET = '/api/v1/namespaces/etcd-guard/secrets/etcd-guard-serving';
+const TLS_MOUNT = '/etc/etcd-guard/tls';
 const NODE = 'node-of-the-guard';
 const CONTROLLERS = [
   'deployment',
@@ -36,6 +41,7 @@ export class InstalledGuard {
   readonly #network: ServiceNetwork;
   readonly #images: Images;
   readonly #ended = new AbortController();
+  readonly #mounts: TemporaryDirectory[] = [];
   #kubelet: Kubelet | undefined;
 
   private constructor(api: KubeApiserver, network: ServiceNetwork, images: Images) {
@@ -67,6 +73,7 @@ export class InstalledGuard {
     await this.#kubelet?.stop();
     await this.#network.close();
     await this.api.stop();
+    for (const mount of this.#mounts) await mount.remove();
   }
 
   async #run({ metadata: { name }, spec }: KubeObject): Promise<RunningPod> {
@@ -79,7 +86,7 @@ export class InstalledGuard {
       process.execPath,
       [
         program,
-        ...args.filter((arg) => !/^--(?:metrics-)?listen=/.test(arg)),
+        ...(await this.#mountCertificate(args)).filter((arg) => !/^--(?:metrics-)?listen=/.test(arg)),
         `--kubeconfig=${kubeconfig}`,
         `--listen=127.0.0.1:${reviews}`,
         `--metrics-listen=127.0.0.1:${metrics}`,
@@ -101,6 +108,17 @@ export class InstalledGuard {
         return replica.stop(graceMs);
       },
     };
+  }
+
+  /** Writes the user's serving certificate to a directory if the arguments need it, and points them there. */
+  async #mountCertificate(args: readonly string[]): Promise<readonly string[]> {
+    if (!args.some((arg) => arg.includes(TLS_MOUNT))) return args;
+    const secret = await this.api.admin.get(SERVING_SECRET);
+    const { data } = z.object({ data: z.record(z.string(), z.string()) }).parse(secret);
+    const mount = await createTemporaryDirectory('serving-certificate');
+    this.#mounts.push(mount);
+    for (const [key, content] of Object.entries(data)) await writeFile(join(mount.path, key), content, 'base64');
+    return args.map((arg) => arg.replace(TLS_MOUNT, mount.path));
   }
 
   /** Binds new pods to a node, as a scheduler would. */
