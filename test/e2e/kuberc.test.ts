@@ -9,6 +9,7 @@ import { ROOT } from '../deploy/manifests.ts';
 import { readBlocks } from '../harness/docs/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
 
 const KUBERC = `apiVersion: kubectl.config.k8s.io/v1beta1
 kind: Preference
@@ -29,6 +30,7 @@ let binaries: { readonly current: string; readonly oldest: string };
 let directory: string;
 
 beforeAll(async () => {
+  requireBinary('openssl');
   binaries = { current: await findPinnedBinaries(), oldest: await findPinnedBinaries('--oldest') };
   api = await startKubeApiserver();
   await api.startControllerManager(['namespace', 'serviceaccount']);
@@ -60,6 +62,7 @@ async function paste(commands: string): Promise<string> {
 }
 
 const install = () => paste(`kubectl apply -k ${directory} --force-conflicts`);
+const readReplicas = () => paste('kubectl get deployment etcd-guard -n etcd-guard -o jsonpath={.spec.replicas}');
 const exists = async (object: string) => (await paste(`kubectl get ${object} --ignore-not-found`)) !== '';
 
 describe.each(['current', 'oldest'] as const)('with the %s kubectl', (version) => {
@@ -110,14 +113,14 @@ describe.each(['current', 'oldest'] as const)('with the %s kubectl', (version) =
   });
 });
 
-describe('uninstall.sh', () => {
-  /** Runs the script with a kubectl that has this branch of a `case` for its arguments. */
-  async function uninstallWith(branch: string): Promise<string> {
-    await install();
-    await writeFile(join(home.path, 'kubectl'), `case "$*" in ${branch} ;; *) exec kubectl "$@" ;; esac`);
-    return paste('KUBERC=off KUBECTL="sh $HOME/kubectl" scripts/uninstall.sh');
-  }
+/** Runs the script with a kubectl that has this branch of a `case` for its arguments. */
+async function uninstallWith(branch: string): Promise<string> {
+  await install();
+  await writeFile(join(home.path, 'kubectl'), `case "$*" in ${branch} ;; *) exec kubectl "$@" ;; esac`);
+  return paste('KUBERC=off KUBECTL="sh $HOME/kubectl" scripts/uninstall.sh');
+}
 
+describe('uninstall.sh', () => {
   test('keeps the replicas if the webhook configuration has outlived its deletion', async () => {
     await expect(uninstallWith('"delete validatingwebhook"*) exit 0')).rejects.toThrow('k8s.io/etcd-guard');
     expect(await exists('deployment/etcd-guard -n etcd-guard')).toBe(true);
@@ -135,7 +138,6 @@ describe('uninstall.sh', () => {
 
 describe('pasted commands', () => {
   const [replaceCa = ''] = readBlocks('docs/certificates.md', 'Replace the CA immediately');
-  const readReplicas = () => paste('kubectl get deployment etcd-guard -n etcd-guard -o jsonpath={.spec.replicas}');
 
   test('keep the CA and the replicas if the deletion of the webhooks is declined', async () => {
     await install();
