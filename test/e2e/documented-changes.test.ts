@@ -8,6 +8,7 @@ import {
   type StartingPoint,
 } from '../harness/installations/installation-in-use.ts';
 import { listChanges, readSettings, type Settings } from '../harness/installations/settings.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
 
 // Pastes the manual's commands into installations that are in use, and compares their settings before and after.
 // Each row starts from the state that the rows above it have left.
@@ -148,6 +149,7 @@ let installation: InstallationInUse;
 
 function useInstallation(start: StartingPoint): void {
   beforeAll(async () => {
+    requireBinary('openssl');
     installation = await InstallationInUse.start(inject('program'), start);
   }, MINUTES_MS);
   afterAll(() => installation?.stop());

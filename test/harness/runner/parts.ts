@@ -64,7 +64,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/data-evidence.test.ts': CONTROLLERS,
   'test/e2e/deletion-policy.test.ts': [...CONTROLLERS, 'helm'],
   'test/e2e/deploy.test.ts': [...CONTROLLERS, 'current kubectl'],
-  'test/e2e/documented-changes.test.ts': [...CONTROLLERS, 'helm 3', 'helm 4', 'login etcd', 'openssl'],
+  'test/e2e/documented-changes.test.ts': [...CONTROLLERS, 'helm', 'helm 3', 'helm 4', 'login etcd', 'openssl'],
   'test/e2e/faults.test.ts': CONTROLLERS,
   'test/e2e/flow-control.test.ts': KUBERNETES,
   'test/e2e/guard-down.test.ts': [...KUBERNETES, 'current kubectl', 'helm', 'history'],
