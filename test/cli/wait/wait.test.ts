@@ -35,6 +35,16 @@ describe('waiting for a healthy member', () => {
     });
   });
 
+  test('does not end while a deleted pod still answers', async () => {
+    const found = await setUp().clusters.find();
+    const find = async () =>
+      found.map((one) => {
+        const pods = one.cluster.pods.map((pod) => ({ ...pod, terminating: pod.name === 'etcd-1' }));
+        return { ...one, cluster: { ...one.cluster, pods } };
+      });
+    expect((await checkPodHealth({ namespace: 'default', find }, 'etcd-1')).reached).toBe(false);
+  });
+
   test.each([
     [[AUTO_MADE_LABELS], true],
     [[AUTO_MADE_LABELS, {}], true],
