@@ -176,6 +176,28 @@ describe('pasted commands', () => {
     expect(await paste('kubectl get etcdguard kept -o jsonpath={.spec.suspend}')).toBe('false');
   });
 
+  test("enable a namespace's locks again although kubectl's prompt reads from the paste", async () => {
+    await paste(`kubectl apply -f deploy/webhook/components/exclusive-locks/crd.yaml
+      kubectl wait --for=condition=Established crd/exclusivelocks.etcd-guard.io
+      kubectl label namespace default etcd-guard.io/lock=enabled`);
+    const [block = ''] = readBlocks('docs/locks.md', 'Removing a lock');
+    await paste(`bash <<'END' || true\n${fillIn(block, { NAME: 'kept', NAMESPACE: 'default' })}\nEND`);
+    expect(await exists('namespaces -l etcd-guard.io/lock=enabled')).toBe(true);
+  });
+
+  test("keep the namespaces protected if the deletion of auto-protect's EtcdGuards is declined", async () => {
+    await install();
+    const metadata = { name: 'found', labels: { 'etcd-guard.io/made-by': 'auto-protect' } };
+    const spec = { selector: { matchLabels: { app: 'found' } } };
+    await api.apply({ apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', metadata, spec });
+    await paste('kubectl label namespace default etcd-guard.io/protect=auto');
+    const [block = ''] = readBlocks('docs/auto-protect.md', 'Turn auto-protect off');
+    await paste(`{ ${block.trim()}; } || true`);
+    expect(await exists('namespaces -l etcd-guard.io/protect=auto')).toBe(true);
+    await paste(`yes | { ${block.trim()}; }`);
+    expect(await exists('namespaces -l etcd-guard.io/protect=auto')).toBe(false);
+  });
+
   test("keep a namespace's labels and annotations when they apply the output of init", async () => {
     await install();
     const metadata = { name: 'shop', labels: { team: 'orders' }, annotations: { contact: 'pager' } };
