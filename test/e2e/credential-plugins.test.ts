@@ -199,6 +199,14 @@ test('restore names a login that fails after its start', async () => {
   expect(output).not.toContain('Unable to connect');
 });
 
+test('restore does not take the log lines of a slow kubectl for a prompt', async () => {
+  const logLine = 'E0102 15:04:05.000000 1 memcache.go:287] could not get the resource list';
+  const script = `if [ -e used ]; then echo "${logLine}" >&2; sleep 3; fi; touch used`;
+  const { output } = await runWithPipes(RESTORE, { script });
+  expect(output).toContain(NO_STATEFULSET);
+  expect(output).not.toContain('waiting for a login');
+});
+
 test.each([
   ['check kv-0', 3],
   ['init', 3],

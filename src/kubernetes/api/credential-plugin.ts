@@ -73,7 +73,7 @@ export class PluginRunner {
       const credential = parseExecCredential(await this.#readOutput(plugin, this.#spawn(plugin, ca)));
       if (credential !== null) return credential;
       // The output is not quoted, because it may hold a token.
-      throw buildLoginError(plugin, 'printed no ExecCredential in JSON with a token or a client certificate');
+      throw buildLoginError(plugin, 'printed no ExecCredential in JSON with a valid token, or a certificate and key');
     } catch (error) {
       if (this.#streams !== undefined) this.#failure = { error, untilMs: performance.now() + FAILURE_CACHE_MS };
       throw error;
@@ -83,15 +83,20 @@ export class PluginRunner {
   #spawn(plugin: PluginConfig, ca: Buffer | undefined): ChildProcess {
     const { command, args, env } = plugin.exec;
     const isInteractive = this.#isInteractive(plugin);
-    return spawn(command, args ?? [], {
-      env: {
-        ...this.#environment,
-        ...Object.fromEntries((env ?? []).map(({ name, value }) => [name, value])),
-        KUBERNETES_EXEC_INFO: formatExecInfo(plugin, isInteractive, ca),
-      },
-      stdio: [isInteractive ? 'inherit' : 'ignore', 'pipe', this.#streams?.isTerminal.stderr ? 'inherit' : 'pipe'],
-      signal: this.#streams?.stop,
-    });
+    try {
+      return spawn(command, args ?? [], {
+        env: {
+          ...this.#environment,
+          ...Object.fromEntries((env ?? []).map(({ name, value }) => [name, value])),
+          KUBERNETES_EXEC_INFO: formatExecInfo(plugin, isInteractive, ca),
+        },
+        stdio: [isInteractive ? 'inherit' : 'ignore', 'pipe', this.#streams?.isTerminal.stderr ? 'inherit' : 'pipe'],
+        signal: this.#streams?.stop,
+      });
+    } catch (error) {
+      // Node emits only the common errors as events.
+      throw buildLoginError(plugin, describeSpawnError(plugin, error));
+    }
   }
 
   #isInteractive(plugin: PluginConfig): boolean {

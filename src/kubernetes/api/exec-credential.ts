@@ -9,7 +9,9 @@ const CLUSTER_EXTENSION = 'client.authentication.k8s.io/exec';
 const text = z.string().nullish();
 const statusSchema = z
   .object({ token: text, clientCertificateData: text, clientKeyData: text, expirationTimestamp: text })
-  .refine(({ token, clientCertificateData }) => token || clientCertificateData);
+  .refine(({ token, clientCertificateData, clientKeyData }) => token || (clientCertificateData && clientKeyData))
+  // An HTTP header can't hold a line break.
+  .refine(({ token }) => !/[\r\n]/.test(token ?? ''));
 
 export type ExecCredential = z.infer<typeof statusSchema>;
 

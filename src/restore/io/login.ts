@@ -13,6 +13,8 @@ const PLUGIN_FAILURE = /getting credentials: (.*)/g;
 const TIMEOUT_WITHOUT_TERMINAL_MS = 120_000;
 /** If kubectl is still running this long after it wrote to stderr, the text may be a prompt. */
 const PROMPT_DELAY_MS = 2_000;
+/** kubectl's own log lines, for example about throttling. Each has a new timestamp, so none would be shown only once. */
+const LOG_LINE = /^[EIW]\d{4} .*\n/gm;
 const NEXT_STEP = 'Check that kubectl version </dev/null works, and run this command again';
 
 /** A plugin may wait for a browser silently, so we can't tell which of the two is slow. */
@@ -54,7 +56,8 @@ export class KubectlLogin {
     let unshown = '';
     let timer: NodeJS.Timeout | undefined;
     const showPrompt = (): void => {
-      this.#showOnce(`kubectl may be waiting for a login:\n${stripVTControlCharacters(unshown).trimEnd()}`);
+      const prompt = stripVTControlCharacters(unshown).replaceAll(LOG_LINE, '').trimEnd();
+      if (prompt !== '') this.#showOnce(`kubectl may be waiting for a login:\n${prompt}`);
       [unshown, timer] = ['', undefined];
     };
     const onStderr = (chunk: string): void => {

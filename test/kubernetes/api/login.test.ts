@@ -93,8 +93,13 @@ test('a login does not wait for a browser that keeps stderr open', async () => {
   expect(await api.get(MAPS, 'a', 60_000)).toEqual(object('a', 1));
 });
 
-test('the malformed output of a plugin is not quoted', async () => {
-  const api = await connect(buildPluginUser('echo s3cret'));
+test.each([
+  ['prints no JSON', 'printf', 's3cret'],
+  ['prints a certificate without its key', 'printf', '{"status":{"clientCertificateData":"s3cret"}}'],
+  ['prints a token with a line break', 'printf', JSON.stringify({ status: { token: 's3cret\n' } })],
+  ['has a path that leads through a file', './kubeconfig/login', 's3cret'],
+])('a plugin that %s fails as a login, and is not quoted', async (_, command, output) => {
+  const api = await connect({ exec: { command, args: ['%s', output] } });
   await expect(api.get(MAPS, 'a', MS)).rejects.toMatchObject({
     code: 'login',
     message: expect.not.stringContaining('s3cret'),
