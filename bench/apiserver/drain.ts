@@ -6,6 +6,7 @@ import { countCalls, resumeBackgroundWork, stopBackgroundWork, sumMetric } from 
 import { readProcessorMs } from '../process-figures.ts';
 import { atMost, formatMs, noTarget, none, type PartResult } from '../result.ts';
 import { median } from '../statistics.ts';
+import { forEachNumber } from '../tenants.ts';
 import { interleave, noSlower, type ByVersion } from '../versions.ts';
 import type { Installation } from './installation.ts';
 import { AUTO } from './namespaces.ts';
@@ -91,7 +92,7 @@ async function measureBurst({ replica }: Installation, pods: readonly Pod[]): Pr
   const spared = await sumMetric(replica, REVIEWS, 'reason="Spared"');
   const refused = outcomes.filter(({ status }) => status === 'rejected').length;
   const failed = Math.max(refused + pods.length - reviewed, 1 - spared);
-  await Promise.all(pods.map((pod) => pod.replace()));
+  await forEachNumber(0, pods.length, async (index) => pods[index]?.replace());
   return { seconds, processorMs: usedMs, failed };
 }
 
