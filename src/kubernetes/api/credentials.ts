@@ -265,13 +265,13 @@ const IDLE_TIMEOUT_MS = 50_000;
 /** Creates the agent, which pools the connections that use these TLS options. */
 async function createAgent(
   { server, proxy }: Pick<ResolvedConfig, 'server' | 'proxy'>,
-  { servername, ...tls }: AgentOptions,
+  { servername, ca, cert, key, ...tls }: AgentOptions,
 ): Promise<Agent> {
-  checkCaBundle(tls);
+  checkCaBundle({ ...tls, ca });
   const options: AgentOptions = {
     ...tls,
-    // Otherwise each new connection would parse the certificates again.
-    secureContext: createClientContext(tls),
+    // As options, the PEM texts would be parsed for each connection, and copied into the pool's key for each request.
+    secureContext: createClientContext({ ca, cert, key }),
     // kubectl accepts an IP as tls-server-name, but SNI can't carry an IP. The certificate is still checked for the IP.
     ...(servername !== undefined && { servername: isIP(servername) === 0 ? servername : '' }),
     checkServerIdentity: (host, certificate) => checkIdentity(servername ?? host, certificate),
