@@ -1,3 +1,4 @@
+/* oxlint-disable vitest/expect-expect -- expectChanges has the assertions */
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
 import { readBlocks, readPage } from '../harness/docs/installation-pages.ts';
