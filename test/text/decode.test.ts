@@ -1,13 +1,16 @@
+import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createServer, get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { CredentialSource } from '../../src/kubernetes/api/credentials.ts';
 import { loadBearerToken } from '../../src/webhook/server/bearer-token.ts';
 import { loadCertificate } from '../../src/webhook/server/certificate.ts';
 import { loadClientAuthority } from '../../src/webhook/server/client-authority.ts';
 import { readText } from '../../src/text/decode.ts';
 import { CertificateAuthority, type Certificate } from '../harness/network/certificates.ts';
+import { findFreePort } from '../harness/network/loopback.ts';
 import { SAVED } from './saved.ts';
 
 const KUBECONFIG = `
@@ -24,7 +27,7 @@ let pair: Certificate;
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'etcd-guard-'));
   authority = await CertificateAuthority.create();
-  pair = await authority.issue({ commonName: 'client' });
+  pair = await authority.issue({ commonName: 'client', names: ['127.0.0.1'] });
 });
 afterAll(() => rm(directory, { recursive: true }));
 
@@ -65,14 +68,15 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
     const source = await CredentialSource.open({ kind: 'kubeconfig', files: [getPath('config')] });
     expect(source.config).toMatchObject({ server: 'https://one', namespace: 'zürich' });
     const { agent, headers } = await source.getCredentials();
-    source.close();
+    onTestFinished(() => source.close());
     expect(headers).toEqual({ Authorization: 'Bearer a.token-of-some-length' });
-    const { ca, cert, key } = {
-      ca: '',
-      cert: '',
-      key: '',
-      ...Object(Reflect.get(agent, 'options')),
-    };
-    expect([ca, cert, key].map(splitLines)).toEqual([authority.cert, pair.cert, pair.key].map(splitLines));
+
+    // The handshake needs all three PEM files.
+    const server = createServer({ ...pair, ca: authority.cert, requestCert: true }, (_request, reply) => reply.end());
+    onTestFinished(() => server.close().closeAllConnections());
+    const port = await findFreePort();
+    await once(server.listen(port, '127.0.0.1'), 'listening');
+    const responses = await once(get({ host: '127.0.0.1', port, agent }), 'response');
+    expect(responses).toMatchObject([{ statusCode: 200 }]);
   });
 });
