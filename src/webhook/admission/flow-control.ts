@@ -17,7 +17,7 @@ const DISPATCH_INTERVAL_MS = 25;
  * The share of the caller's timeout for which an eviction may wait in each queue. A member's review must have time left
  * to wait for a member in two rounds. That of another pod makes a single API call.
  */
-const MAX_WAIT_SHARES = { members: 0.4, otherPods: 0.8 };
+const MAX_WAIT_SHARES = { members: 0.5, otherPods: 0.8 };
 
 export type QueueName = keyof typeof MAX_WAIT_SHARES;
 
@@ -113,15 +113,15 @@ export class FlowControl {
   }
 
   #dispatch(): void {
-    // Each running review lengthens the turns of the event loop, and so slows down the accepts.
-    const seats = this.#connections.hasBacklog ? 0 : SEATS;
+    // A member's review slows down the accepts. That of another pod is short, and frees a connection for the next one.
+    const seats = { members: this.#connections.hasBacklog ? 0 : SEATS, otherPods: SEATS };
     const fullQueues = new Set<QueueName>();
     const nowMs = performance.now();
     for (const waiter of this.#waiters) {
       if (nowMs >= waiter.untilMs) {
         this.#waiters.delete(waiter);
         waiter.reject(new BusyError());
-      } else if (!fullQueues.has(waiter.queue) && this.#hasFreeSeat(waiter.queue, seats)) {
+      } else if (!fullQueues.has(waiter.queue) && this.#hasFreeSeat(waiter.queue, seats[waiter.queue])) {
         this.#waiters.delete(waiter);
         waiter.start();
       } else {

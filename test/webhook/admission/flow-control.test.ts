@@ -67,7 +67,7 @@ test('deletions take the seats of all evictions but one', async () => {
   expect(started).toHaveLength(SEATS);
 });
 
-test('while connections wait to be accepted, queued evictions run one at a time', async () => {
+test('while connections wait to be accepted, queued evictions of members run one at a time', async () => {
   const { clock, connections, started, evict } = createScene();
   evict(2 * SEATS, 1_000);
   connections.hasBacklog = true;
@@ -81,7 +81,7 @@ test('while connections wait to be accepted, queued evictions run one at a time'
 test('the time in the listen queue counts towards the wait', async () => {
   const { clock, connections, errors, evict } = createScene();
   evict(SEATS + 1, 9_000);
-  connections.waitMs = 3_000;
+  connections.waitMs = 4_000;
   evict(1, 9_000);
   await clock.advance(1_500);
   expect(errors).toEqual([new BusyError()]);
