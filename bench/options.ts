@@ -67,7 +67,7 @@ const FULL: Lengths = {
   clusterSteadyMs: 30_000,
   deletes: 50,
   reviewPairs: 16,
-  drainPairs: 4,
+  drainPairs: 5,
   fleets: [
     { clusters: 20, pairs: 3 },
     { clusters: 110, pairs: 1 },
@@ -95,7 +95,7 @@ const QUICK: Lengths = {
   clusterSteadyMs: 10_000,
   deletes: 20,
   reviewPairs: 12,
-  drainPairs: 3,
+  drainPairs: 4,
   fleets: [
     { clusters: 20, pairs: 3 },
     { clusters: 110, pairs: 1 },

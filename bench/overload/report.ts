@@ -39,7 +39,7 @@ function buildOutcomeRows({ clusters, current, released }: FleetResult): Row[] {
 }
 
 function buildRateRow(small: FleetResult, large: FleetResult): Row {
-  const [baseline, rate] = [median(small.current.map(getRate)), median(large.current.map(getRate))];
+  const [baseline, rate] = [getRate(...small.current), getRate(...large.current)];
   return atLeast(0.5, {
     what: `Evictions per second with ${large.clusters} etcd clusters, relative to ${small.clusters}`,
     measured: `${rate.toFixed(1)}/s`,
@@ -74,8 +74,8 @@ function buildTable(results: readonly FleetResult[]): Table {
   return { title: 'Simultaneous evictions at one replica', columns, lines };
 }
 
-function getRate({ evicted, seconds }: Burst): number {
-  return evicted / seconds;
+function getRate(...bursts: readonly Burst[]): number {
+  return bursts.reduce((sum, { evicted }) => sum + evicted, 0) / bursts.reduce((sum, { seconds }) => sum + seconds, 0);
 }
 
 function getCostMs({ processorMs, evicted }: Burst): number {
