@@ -28,20 +28,19 @@ test('a replica with too many evictions turns some away, and still gives other r
   etcd.pauseMember('etcd-2');
   const evictions = Array.from({ length: EVICTIONS }, () => evict('etcd-1', '?timeout=5s'));
   await expect.poll(() => cluster.readMetrics(), { timeout: 30_000 }).toMatch(/requests_in_flight \d\d/);
-  const [leader, claim] = await Promise.all([
+  const [leader, claim, scaleDown] = await Promise.all([
     admin.delete(`${NAMESPACE}/pods/etcd-0`).catch(String),
     admin.delete(`${NAMESPACE}/persistentvolumeclaims/data-etcd-0`).catch(String),
-    admin.patch('/apis/apps/v1/namespaces/default/statefulsets/etcd', { spec: { replicas: 1 } }),
+    admin.patch('/apis/apps/v1/namespaces/default/statefulsets/etcd', { spec: { replicas: 1 } }).catch(String),
     evict('shop-0'),
   ]);
 
   expect(leader).toContain('Reason: LeaderProtected');
   expect(claim).toContain('Reason: QuorumAtRisk');
+  expect(scaleDown).toContain('Reason: QuorumAtRisk');
   const answers = await Promise.all(evictions);
   expect(answers).toContainEqual(expect.stringContaining('Reason: Busy'));
   expect(answers).not.toContainEqual(expect.stringContaining('Success'));
-  // These two are allowed, as they would be without a review.
-  const metrics = await cluster.readMetrics();
-  expect(metrics).toMatch(/^etcdguard_statefulset_reviews_total.*reason="QuorumAtRisk".* 1$/m);
-  expect(metrics).toMatch(/^etcdguard_admission_requests_total.*reason="NotGuarded".* 1$/m);
+  // The other pod could also be evicted without a review.
+  expect(await cluster.readMetrics()).toMatch(/^etcdguard_admission_requests_total.*reason="NotGuarded".* 1$/m);
 }, 180_000);
