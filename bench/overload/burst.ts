@@ -10,8 +10,8 @@ import type { Fleet } from './fleet.ts';
 
 /** How long `kubectl drain` waits after a 429. */
 const RETRY_MS = 5_000;
-/** Ends a burst in which the replica makes no progress. */
-const MAX_ATTEMPTS = 60;
+/** Ends a burst that makes no progress, as when a timeout has let the leader's deletion through. */
+const MAX_ATTEMPTS = 25;
 const WEBHOOK_TIMEOUT_MS = 10_000;
 /** By then, the evictions have reached the replica's listen queue. */
 const FIRST_PROBE_MS = 1_000;
