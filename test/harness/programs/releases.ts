@@ -22,7 +22,9 @@ export const RELEASES = {
   '0.5.0': 'a1b2a0647b2e69ab6d9cb86b3a4fb32b8b623449',
   '0.6.0': '23becc195e51d16bc75a925b4957b9fd71b834fd',
   '0.7.0': '90421b8d1701d5ae42623cafc2767cb81fc63ebd',
+  /** The last whose deletions don't queue. */
+  '0.7.1': '2c1f1f747b979fe4e5fc3e6b4598234cadbc312b',
 } as const;
 
 /** Each change is tested against this release. Only the nightly tier may use older releases. */
-export const LATEST_RELEASE = RELEASES['0.7.0'];
+export const LATEST_RELEASE = RELEASES['0.7.1'];
