@@ -27,7 +27,7 @@ export function readBlocks(page: string, heading: string, language = ''): readon
   const sections = readPage(page).split(/^#+ /m);
   const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
   const blocks = [...section.matchAll(/^( *)```(.*)\n([^]*?)^\1```$/gm)]
-    .filter(([, , named]) => named === language)
+    .filter(([, , named = '']) => named.split(' ')[0] === language || (language === '' && named.startsWith('sh')))
     .map(([, indent = '', , block = '']) => block.replaceAll(new RegExp(`^${indent}`, 'gm'), ''));
   if (blocks.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
   return blocks;

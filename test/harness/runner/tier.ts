@@ -56,6 +56,9 @@ const NIGHTLY_FILES = new Set(
   ].map((name) => `test/${name}.test.ts`),
 );
 
+/** Its files run the manual's commands as printed. They take minutes, so all belong to the nightly tier. */
+const MANUAL_DIRECTORY = 'test/e2e/manual/';
+
 /** True if a run of the chosen tier includes the tests of `tier`. */
 export function includesTier(tier: Tier, chosen = TIER): boolean {
   return TIERS.indexOf(tier) <= TIERS.indexOf(chosen);
@@ -63,6 +66,7 @@ export function includesTier(tier: Tier, chosen = TIER): boolean {
 
 /** True if a run of the chosen tier includes this file of a vitest project. */
 export function isInTier(project: string, file: string, chosen = TIER): boolean {
-  if (project === 'oldest' || NIGHTLY_FILES.has(file)) return includesTier('nightly', chosen);
+  const isNightly = project === 'oldest' || NIGHTLY_FILES.has(file) || file.startsWith(MANUAL_DIRECTORY);
+  if (isNightly) return includesTier('nightly', chosen);
   return project === 'unit' || MAIN_FILES.includes(file) || includesTier('change', chosen);
 }
