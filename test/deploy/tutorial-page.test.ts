@@ -1,23 +1,23 @@
 // test/cluster/operations runs the blocks of docs/tutorial.md on a whole cluster. These tests need no cluster.
 import { expect, test } from 'vitest';
+import { listPageBlocks, readBlock } from '../harness/docs/blocks.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
-const BLOCKS = Array.from(
-  readPage('docs/tutorial.md').matchAll(/^```sh ?(\w*)\n(.*?)\n```$/gms),
-  ([, name = '', commands = '']) => ({ name, commands }),
-);
+const BLOCKS = listPageBlocks('docs/tutorial.md').filter(({ language }) => language === 'sh');
+const CREATING_A_CLUSTER = ['kind', 'minikube'];
 
 test("the tutorial installs with the README's command", () => {
-  const [command] = /^helm install .*$/m.exec(readPage('README.md')) ?? [];
-  expect(BLOCKS).toContainEqual({ name: 'install', commands: command });
+  const [command] = /^helm install .*\n/m.exec(readPage('README.md')) ?? [];
+  expect(readBlock('docs/tutorial.md:install')).toBe(command);
 });
 
-test("the cluster test runs every named block, in the page's order", () => {
-  const pasted = readPage('test/cluster/operations/scenarios/tutorial.ts').match(/(?<= follow\(stage, ')[a-z]+/g);
-  expect(pasted).toEqual(BLOCKS.map(({ name }) => name).filter((name) => name !== ''));
+test("the cluster test runs the blocks in the page's order", () => {
+  const pasted = readPage('test/cluster/operations/scenarios/tutorial.ts').match(/(?<='docs\/tutorial\.md:)[a-z]+/g);
+  expect(pasted).toEqual(BLOCKS.map(({ name }) => name).filter((name) => !CREATING_A_CLUSTER.includes(name)));
 });
 
-test('blocks without a name only create the cluster, and build and load the image', () => {
-  const lines = BLOCKS.filter(({ name }) => name === '').flatMap(({ commands }) => commands.split('\n'));
-  expect(new Set(lines.map((line) => line.split(' ')[0]))).toEqual(new Set(['kind', 'minikube', 'docker']));
+test('the blocks that it leaves out only create the cluster, and build and load the image', () => {
+  const leftOut = BLOCKS.filter(({ name }) => CREATING_A_CLUSTER.includes(name));
+  const programs = leftOut.flatMap(({ text }) => text.match(/^\S+/gm) ?? []);
+  expect(new Set(programs)).toEqual(new Set(['kind', 'minikube', 'docker']));
 });

@@ -186,7 +186,7 @@ test('advises deleting a pod that lacks its image if the rollout of a working on
 
 test('shows the denials of all replicas with the command from docs/metrics.md', async () => {
   const page = readFileSync(new URL('../../docs/metrics.md', import.meta.url), 'utf8');
-  const [, command = ''] = /## Denials without Prometheus.*?```sh\n(.*?)```/s.exec(page) ?? [];
+  const [, command = ''] = /## Denials without Prometheus.*?```sh denials\n(.*?)```/s.exec(page) ?? [];
   const { name } = await db.etcd.waitForLeader();
   const { metadata } = await cluster.api.admin.get(`/api/v1/namespaces/default/pods/${name}`);
   // Each replica denies once. The API server would send all reviews to the same one.

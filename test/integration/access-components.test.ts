@@ -9,7 +9,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { readComponentAccess, listMonitorOperations } from '../deploy/component.ts';
-import { ROOT } from '../deploy/manifests.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
 import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard/guard-process.ts';
 import { startPrometheus } from '../harness/programs/prometheus.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
@@ -25,12 +25,7 @@ const GUARDS = guardFile({
 /** Writes down what it is asked, a line for each time. */
 const KUBECTL = '#!/bin/sh\necho "$*" >>"$KUBECTL_ASKED"\n';
 
-/** The blocks of shell commands in docs/security.md, without what indents them. */
-const BLOCKS = [
-  ...readFileSync(join(ROOT, 'docs/security.md'), 'utf8').matchAll(
-    /^(?<indent> *)```sh\n(?<commands>[\s\S]*?)^ *```$/gm,
-  ),
-].map(({ groups }) => (groups?.['commands'] ?? '').replaceAll(new RegExp(`^${groups?.['indent']}`, 'gm'), ''));
+const BLOCKS = [readBlock('docs/security.md:client-ca'), readBlock('docs/security.md:metrics-secrets')];
 
 interface Answer {
   readonly status: number | undefined;

@@ -16,7 +16,7 @@ const [FIND_RELEASE = '', UPGRADE = ''] = readBlocks(PAGE, 'With kube-prometheus
 /** Returns the first block in that language, without its indentation. */
 function readBlock(language: string): string {
   const [, indent = '', block = ''] =
-    new RegExp(`^( *)\`\`\`${language}\\n([^]*?)^\\1\`\`\`$`, 'm').exec(readPage(PAGE)) ?? [];
+    new RegExp(`^( *)\`\`\`${language}.*\\n([^]*?)^\\1\`\`\`$`, 'm').exec(readPage(PAGE)) ?? [];
   return block.replaceAll(new RegExp(`^${indent}`, 'gm'), '').trim();
 }
 
