@@ -119,7 +119,7 @@ test('the component grants etcd-guard the permissions that docs/injection.md lis
 
 test('docs/injection.md has an EtcdGuard whose spec.inject is valid', () => {
   const docs = readFileSync(join(DEPLOY, '../docs/injection.md'), 'utf8');
-  const [, yaml = ''] = /```yaml\n( *apiVersion[\s\S]+?)```/.exec(docs) ?? [];
+  const [, yaml = ''] = /```yaml guard\n( *apiVersion[\s\S]+?)```/.exec(docs) ?? [];
   const { spec } = z.object({ spec: z.unknown() }).parse(parse(yaml));
   expect(guardSpec.parse(spec).inject).toEqual({
     files: [{ configMap: 'etcd-config', mountPath: '/etc/config', inInitContainers: false }],

@@ -19,6 +19,6 @@ export function parseConsoleSteps(markdown: string): readonly ConsoleStep[] {
 
 /** The contents of all fenced blocks of this language. */
 export function listBlocks(markdown: string, language: string): readonly string[] {
-  const fenced = new RegExp(String.raw`^\`\`\`${language}\n(.*?)^\`\`\`$`, 'gms');
+  const fenced = new RegExp(String.raw`^\`\`\`${language}(?: \S+)?\n(.*?)^\`\`\`$`, 'gms');
   return [...markdown.matchAll(fenced)].map(([, text]) => text ?? '');
 }
