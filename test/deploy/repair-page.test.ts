@@ -1,31 +1,12 @@
 // The suites in test/cluster run the blocks of the repair pages on a whole cluster. These tests need no cluster.
-import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { REPAIR_PAGES } from '../cluster/driver/terminal.ts';
+import { listPageBlocks } from '../harness/docs/blocks.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
-const BLOCKS = REPAIR_PAGES.flatMap((page) => [...readPage(page).matchAll(/^( *)```(?:sh )?(\w*)\n(.+?)\n\1```$/gms)])
-  .map(([, , name, commands = '']) => ({ name, commands: commands.trimStart() }))
-  .filter(({ name }) => name !== 'text');
-
-test('each block of the pages is run on a cluster', () => {
-  const scenarios = readdirSync(new URL('../cluster/repairs/scenarios', import.meta.url));
-  const files = [
-    ...scenarios.map((name) => `test/cluster/repairs/scenarios/${name}`),
-    'test/cluster/repairs/install.ts',
-    'test/cluster/repairs/page.ts',
-    'test/cluster/nodes/scenarios/repairs.ts',
-    'test/e2e/chart-after-repair.test.ts',
-  ];
-  const run = files.flatMap(
-    (file) => readPage(file).match(/(?<=\b(follow|repeat|watch|readRepairCommands)\(')[a-z]+/g) ?? [],
-  );
-  expect(new Set(BLOCKS.map(({ name }) => name))).toEqual(new Set(run));
-});
-
-test('blocks with the same name have the same commands, because the tests run only the first', () => {
-  for (const { name, commands } of BLOCKS) expect(commands).toBe(BLOCKS.find((block) => block.name === name)?.commands);
-});
+const REPAIR_PAGES = ['docs/replace-member.md', 'docs/repair.md'];
+const BLOCKS = REPAIR_PAGES.flatMap(listPageBlocks)
+  .filter(({ language }) => language !== 'text')
+  .map(({ name, text }) => ({ name, commands: text.trimEnd() }));
 
 test('each section that changes the StatefulSet links to what to change in the chart', () => {
   const changesStatefulSet = /kubectl (patch|scale|set env) statefulset|#resume-rolling-updates\)[,.]/;

@@ -9,7 +9,8 @@ import { REPLACEMENT_STEPS } from '../../src/cli/explain/replacement.ts';
 import { Kubectl } from '../../src/restore/io/kubectl.ts';
 import { LOCK_ANNOTATION } from '../../src/restore/plan/record.ts';
 import { formatRecovery } from '../../src/restore/plan/recovery-steps.ts';
-import { fillIn, findPrintedBlocks, readRepairCommands } from '../cluster/driver/terminal.ts';
+import { findPrintedBlocks } from '../cluster/driver/terminal.ts';
+import { fillIn, readBlock, type BlockId } from '../harness/docs/blocks.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
@@ -73,8 +74,8 @@ class Release {
   }
 
   /** Runs blocks of the repair pages, except for their commands that need running pods or an EtcdGuard. */
-  async follow(...blocks: readonly string[]): Promise<void> {
-    const commands = blocks.flatMap((block) => readRepairCommands(block).split('&&\n'));
+  async follow(...blocks: readonly BlockId[]): Promise<void> {
+    const commands = blocks.flatMap((block) => readBlock(block).split('&&\n'));
     await this.paste(commands.filter((command) => !/rollout status|patch etcdguard/.test(command)).join('&&\n'));
   }
 
@@ -152,16 +153,24 @@ const POLICY_CHANGE = {
 };
 
 const REPAIRS: readonly Repair[] = [
-  { title: '"Replace a member"', run: (release) => release.follow('prepare', 'resume'), ...STATE_CHANGE },
+  {
+    title: '"Replace a member"',
+    run: (release) => release.follow('docs/replace-member.md:prepare', 'docs/replace-member.md:resume'),
+    ...STATE_CHANGE,
+  },
   {
     title: 'the steps of explain',
     async run(release) {
       await release.paste(listExplainedCommands());
-      await release.follow('resume');
+      await release.follow('docs/replace-member.md:resume');
     },
     ...STATE_CHANGE,
   },
-  { title: '"Pods are missing"', run: (release) => release.follow('parallel', 'recreate'), ...POLICY_CHANGE },
+  {
+    title: '"Pods are missing"',
+    run: (release) => release.follow('docs/repair.md:parallel', 'docs/repair.md:recreate'),
+    ...POLICY_CHANGE,
+  },
   {
     title: 'the block that the restore prints',
     run: (release) => release.paste(printParallelBlock(release.namespace)),
@@ -170,7 +179,7 @@ const REPAIRS: readonly Repair[] = [
   {
     title: '"No spare node"',
     installed: { whenScaled: 'Delete' },
-    run: (release) => release.follow('shrink'),
+    run: (release) => release.follow('docs/repair.md:shrink'),
     repaired: { replicas: 1, whenScaled: 'Retain' },
     withHelm3: revertsTo({ replicas: 3, whenScaled: 'Delete' }),
     withHelm4: failsWith(/conflict.*\.spec\.replicas/s),
@@ -178,7 +187,7 @@ const REPAIRS: readonly Repair[] = [
   {
     title: '"Grow back"',
     installed: { replicas: 1 },
-    run: (release) => release.follow('grow', 'resume'),
+    run: (release) => release.follow('docs/repair.md:grow', 'docs/replace-member.md:resume'),
     repaired: { replicas: 3, stateVariable: 'existing' },
     withHelm3: revertsTo({ replicas: 1, stateVariable: 'new' }),
     withHelm4: failsWith(/conflict.*ETCD_INITIAL_CLUSTER_STATE/s),
@@ -187,9 +196,9 @@ const REPAIRS: readonly Repair[] = [
     title: '"Grow back" with a flag, and OnDelete in the values',
     installed: { replicas: 1, stateVariable: '', stateFlag: 'new' },
     async run(release) {
-      await release.follow('hold');
+      await release.follow('docs/repair.md:hold');
       await release.upgrade({ stateFlag: 'existing', strategy: 'OnDelete' });
-      await release.follow('scale', 'resume');
+      await release.follow('docs/repair.md:scale', 'docs/replace-member.md:resume');
       expect(await release.readValues()).toMatchObject({ stateFlag: 'existing', stateVariable: undefined });
     },
     repaired: { replicas: 3, strategy: 'RollingUpdate' },
@@ -199,9 +208,9 @@ const REPAIRS: readonly Repair[] = [
   {
     title: '"A member will never come back"',
     async run(release) {
-      await release.follow('hold');
+      await release.follow('docs/repair.md:hold');
       await release.paste('kubectl set env statefulset/NAME -n NS -c CONTAINER ETCD_INITIAL_CLUSTER=fewer');
-      await release.follow('resume');
+      await release.follow('docs/replace-member.md:resume');
     },
     repaired: { members: 'fewer' },
     withHelm3: revertsTo({ members: 'all' }),
@@ -270,7 +279,7 @@ describe.each(HELM_MAJORS)('with Helm %i', (major) => {
 
 test('Helm 4 changes a repaired field with --force-conflicts, and needs that flag only once', async () => {
   const release = await Release.install(4);
-  await release.follow('prepare', 'resume');
+  await release.follow('docs/replace-member.md:prepare', 'docs/replace-member.md:resume');
   const [shown = ''] = /^Apply failed with .+/m.exec(readPage('docs/repair.md')) ?? ['no error on the page'];
   await release.upgrade({ stateVariable: 'existing' });
   await expect(release.upgrade({ stateVariable: 'new' })).rejects.toThrow(shown);
@@ -280,8 +289,8 @@ test('Helm 4 changes a repaired field with --force-conflicts, and needs that fla
 });
 
 test.each([
-  ['"Replace a member"', readRepairCommands('prepare')],
-  ['"Grow back"', readRepairCommands('grow')],
+  ['"Replace a member"', readBlock('docs/replace-member.md:prepare')],
+  ['"Grow back"', readBlock('docs/repair.md:grow')],
   ['explain', listExplainedCommands()],
 ])('the commands of %s give a sidecar no variable of etcd', async (_, commands) => {
   const release = await Release.install(4);
@@ -298,7 +307,7 @@ test('replacing the StatefulSet keeps its pod and creates the others, also if th
   await expect.poll(listPods, { timeout: 30_000 }).toHaveLength(1);
   const first = await listPods();
 
-  await release.follow('parallel', 'recreate', 'recreate');
+  await release.follow('docs/repair.md:parallel', 'docs/repair.md:recreate', 'docs/repair.md:recreate');
   await expect.poll(listPods, { timeout: 30_000 }).toHaveLength(3);
   expect((await listPods())?.slice(0, 1)).toEqual(first);
   await release.upgrade({ policy: 'Parallel', image: 'etcd:2' });

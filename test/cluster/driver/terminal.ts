@@ -2,41 +2,14 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { readPage } from '../../harness/docs/installation-pages.ts';
+import * as blocks from '../../harness/docs/blocks.ts';
 import { Invocation, type Outcome, type RunOptions } from './programs.ts';
 import { getScope } from './scope.ts';
 
-/** A block of a page that begins with "```sh NAME". */
-export interface Block {
-  readonly commands: string;
-  /** The `text` blocks between this block and the next one with commands. */
-  readonly shownOutput: string;
-}
+export { fillIn } from '../../harness/docs/blocks.ts';
 
-export function readBlock(page: string, name: string): Block {
-  const blocks = [...readPage(page).matchAll(/^( *)```(\w.*)\n([^]*?)\n\1```$/gm)].map(
-    ([, indent = '', kind = '', text = '']) => ({ kind, text: text.replaceAll(new RegExp(`^${indent}`, 'gm'), '') }),
-  );
-  const index = blocks.findIndex(({ kind }) => kind === `sh ${name}`);
-  const commands = blocks[index]?.text;
-  assert.ok(commands, `${page} has no block ${name}`);
-  const next = blocks.findIndex(({ kind }, other) => other > index && kind.startsWith('sh'));
-  const shown = blocks.slice(index + 1, next < 0 ? undefined : next).filter(({ kind }) => kind === 'text');
-  return { commands, shownOutput: shown.map(({ text }) => text).join('\n') };
-}
-
-export const REPAIR_PAGES = ['docs/replace-member.md', 'docs/repair.md'];
-
-/** Returns the commands of a block, from the first page about repairs that has it. */
 export function readRepairCommands(name: string): string {
-  const page = REPAIR_PAGES.find((path) => readPage(path).includes(`\`\`\`sh ${name}\n`));
-  assert.ok(page, `none of ${REPAIR_PAGES.join(', ')} has a block ${name}`);
-  return readBlock(page, name).commands;
-}
-
-/** Replaces the placeholders, which are words in capitals. */
-export function fillIn(commands: string, values: Readonly<Record<string, string>>): string {
-  return commands.replaceAll(/\b[A-Z]+\b/g, (word) => values[word] ?? word);
+  return blocks.readBlock(`docs/repair.md:${name}`);
 }
 
 /** Returns the indented blocks of commands in the output of `etcd-guard restore`. */

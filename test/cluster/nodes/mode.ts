@@ -3,17 +3,16 @@ import type { Mode } from '../../../src/webhook/admission/mode.ts';
 import { kubectl, run } from '../driver/programs.ts';
 import { defer, runInNestedScope } from '../driver/scope.ts';
 import { waitUntil } from '../driver/wait.ts';
-import { readBlocks } from '../../harness/docs/installation-pages.ts';
+import { readBlock } from '../../harness/docs/blocks.ts';
 import type { Stage } from './scenario.ts';
 
-const HEADINGS = { enforce: 'Switch to enforcing', audit: 'Switch back to audit mode' };
+const BLOCKS = { enforce: 'docs/audit-mode.md:enforce', audit: 'docs/audit-mode.md:audit' } as const;
 
 const getMode = (pod: V1Pod): Mode => (pod.spec?.containers[0]?.args?.includes('--mode=audit') ? 'audit' : 'enforce');
 
 /** Runs the command of docs/audit-mode.md, and waits until no replica of the other mode is left. */
 async function switchTo({ guard, etcd }: Stage, mode: Mode): Promise<void> {
-  const command = readBlocks('docs/audit-mode.md', HEADINGS[mode]).find((block) => block.startsWith('helm ')) ?? '';
-  await run('bash', ['-ec', command.replace('CHART', 'deploy/chart')]);
+  await run('bash', ['-ec', readBlock(BLOCKS[mode], { CHART: 'deploy/chart' })]);
   await waitUntil('the old replicas are gone', () => [...guard.pods.values()].every((pod) => getMode(pod) === mode));
   await guard.awaitReplicas();
   await waitUntil(`the EtcdGuard shows the mode ${mode}`, async () => {

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
+import { readBlock, type BlockId } from '../../harness/docs/blocks.ts';
 import { addToPath, quote } from '../driver/context.ts';
 import { run } from '../driver/programs.ts';
 import { getScope } from '../driver/scope.ts';
-import { fillIn, readRepairCommands, Terminal } from '../driver/terminal.ts';
+import { Terminal } from '../driver/terminal.ts';
 
 /** Each takes 10 s, and the API server drops its idle connections after 90 s. */
 const MAX_TRIES = 10;
@@ -35,10 +36,8 @@ export class RepairTerminal extends Terminal {
     return outputs.join('\n');
   }
 
-  /** Pastes the block of the page that has this name. */
-  follow(block: string, values: Readonly<Record<string, string>> = {}): Promise<string> {
-    const commands = readRepairCommands(block);
-    return this.paste(fillIn(commands, { NS: this.#namespace, NAME: 'etcd', CONTAINER: 'etcd', ...values }));
+  follow(block: BlockId, values: Readonly<Record<string, string>> = {}): Promise<string> {
+    return this.paste(readBlock(block, { NS: this.#namespace, NAME: 'etcd', CONTAINER: 'etcd', ...values }));
   }
 
   async #repeat(command: string, tries: number): Promise<string> {

@@ -2,9 +2,9 @@
 import type { KubernetesObject } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { readBlock } from '../../harness/docs/blocks.ts';
 import { ROOT, run } from '../driver/programs.ts';
 import { getScope } from '../driver/scope.ts';
-import { readRepairCommands } from '../driver/terminal.ts';
 import type { RepairedEtcd } from './etcd.ts';
 import { writeKeys } from './keys.ts';
 import { apply, findEtcdImage, isGuard, isStatefulSet, readManifests, render } from './manifests.ts';
@@ -17,7 +17,7 @@ export async function install(etcd: RepairedEtcd, variant: Variant = {}): Promis
 }
 
 export async function installWithTls(etcd: RepairedEtcd, variant: Variant = {}): Promise<void> {
-  etcd.etcdctlFlags.push(...readRepairCommands('tls').split(' '));
+  etcd.etcdctlFlags.push(...readBlock('docs/repair.md:tls').trim().split(' '));
   await makeCertificates(etcd, 'authority');
   await installKustomization(etcd, 'deploy/overlays/etcd/tls', variant);
 }

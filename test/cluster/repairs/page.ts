@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { readBlock, type BlockId } from '../../harness/docs/blocks.ts';
 import { addToPath, quote } from '../driver/context.ts';
 import type { Outcome } from '../driver/programs.ts';
-import { fillIn, readRepairCommands, type Terminal } from '../driver/terminal.ts';
+import type { Terminal } from '../driver/terminal.ts';
 import { pause } from '../driver/wait.ts';
 import type { RepairedEtcd } from './etcd.ts';
 import { retry } from './retry.ts';
@@ -35,20 +36,20 @@ export class Page {
     this.#terminal = terminal;
   }
 
-  /** Pastes the block that has this name, with its words in capitals replaced. Returns standard output. */
-  async follow(block: string, words: Words = {}, options: FollowOptions = {}): Promise<string> {
+  /** Pastes the block, with its words in capitals replaced. Returns standard output. */
+  async follow(block: BlockId, words: Words = {}, options: FollowOptions = {}): Promise<string> {
     const { exitCode, output, stdout } = await this.#attempt(block, words, options);
     assert.ok(exitCode === 0, `the block ${block} ended with ${exitCode}:\n${output}`);
     return stdout;
   }
 
   /** Follows the block again and again, until it succeeds. */
-  async repeat(block: string, words: Words): Promise<void> {
+  async repeat(block: BlockId, words: Words): Promise<void> {
     await retry(`the block ${block} succeeds`, () => this.follow(block, words));
   }
 
   /** Follows the block again and again, until it prints this text. It need not succeed. */
-  watch(block: string, words: Words, text: RegExp): Promise<RegExpExecArray> {
+  watch(block: BlockId, words: Words, text: RegExp): Promise<RegExpExecArray> {
     return retry(`the block ${block} prints ${text}`, async () => {
       const { output } = await this.#attempt(block, words);
       const match = text.exec(output);
@@ -60,16 +61,16 @@ export class Page {
   /** Runs the command that etcd-guard prints when it denies the deletion of the pod's PVC. */
   async pasteReplacement(pod: string): Promise<void> {
     const advice = /^Next: to replace the member and its volume.*:\n(.+)/m;
-    const [, command = ''] = await this.watch('refusal', { PVC: `data-${pod}` }, advice);
+    const [, command = ''] = await this.watch('docs/replace-member.md:refusal', { PVC: `data-${pod}` }, advice);
     // etcd changes its member list only once all members have been connected for five seconds.
     await pause(5_000);
     await this.#terminal.paste(command);
   }
 
-  #attempt(block: string, words: Words, { input = '', edit }: FollowOptions = {}): Promise<Outcome> {
+  #attempt(block: BlockId, words: Words, { input = '', edit }: FollowOptions = {}): Promise<Outcome> {
     const { namespace, name, etcdctlFlags } = this.#etcd;
     const etcdctl = ['etcdctl', ...etcdctlFlags.map(quote)].join(' ');
-    const filledIn = fillIn(readRepairCommands(block), { NS: namespace, NAME: name, CONTAINER: 'etcd', ...words });
+    const filledIn = readBlock(block, { NS: namespace, NAME: name, CONTAINER: 'etcd', ...words });
     const commands = filledIn.replaceAll('etcdctl', () => etcdctl);
     return this.#terminal.attempt(edit?.(commands) ?? commands, { input });
   }

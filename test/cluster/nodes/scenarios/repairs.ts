@@ -46,7 +46,7 @@ async function loseQuorum(stage: Stage, terminal: RepairTerminal, survivor: stri
   await stage.etcd.moveLeaderTo(survivor);
   const others = MEMBERS.filter((member) => member !== survivor);
   const lost = await loseNodes(stage, others, loss);
-  const listing = await terminal.follow('show');
+  const listing = await terminal.follow('docs/repair.md:show');
   const [block = '', restore = '', ...more] = findPrintedBlocks(listing);
   assert.match(listing, new RegExp(`^${survivor} +\\d+ +\\d+`, 'm'), "the listing lacks the survivor's keys");
   assert.deepEqual(more, [], 'the listing has more than one block and one restore');
@@ -104,15 +104,15 @@ async function replaceSlowly(stage: Stage, member: string): Promise<void> {
   });
   const words = { POD: member, PVC: `data-${member}`, VIA: 'etcd-2' };
   await keepingQuorum(stage, async () => {
-    await terminal.follow('node', words);
-    await terminal.follow('prepare');
-    const { id, status, peerUrl } = findMemberRow(await terminal.follow('list', words), member);
+    await terminal.follow('docs/replace-member.md:node', words);
+    await terminal.follow('docs/replace-member.md:prepare');
+    const { id, status, peerUrl } = findMemberRow(await terminal.follow('docs/replace-member.md:list', words), member);
     assert.equal(status, 'started');
-    await terminal.follow('remove', { ...words, ID: id });
-    await terminal.follow('add', { ...words, URL: peerUrl });
+    await terminal.follow('docs/replace-member.md:remove', { ...words, ID: id });
+    await terminal.follow('docs/replace-member.md:add', { ...words, URL: peerUrl });
     await awaitHealthyVoters(stage, MEMBERS.length);
     assert.deepEqual(listContainers(), containers, 'a healthy member has restarted');
-    await terminal.follow('resume');
+    await terminal.follow('docs/replace-member.md:resume');
   });
 }
 
@@ -135,15 +135,15 @@ async function replaceLostMember(stage: Stage): Promise<void> {
   const terminal = new RepairTerminal(etcd.namespace);
   const [node = ''] = await loseNodes(stage, ['etcd-1'], 'kill');
   await nodes.scheduleOnlyOn(nodes.all);
-  const listing = await terminal.follow('show');
+  const listing = await terminal.follow('docs/repair.md:show');
   assert.match(listing, /replace-member\.md/);
   assert.deepEqual(findPrintedBlocks(listing), [], 'the listing prints commands although etcd has a quorum');
-  await terminal.follow('backup', { VIA: 'etcd-0', FILE: 'backup.db' });
+  await terminal.follow('docs/replace-member.md:backup', { VIA: 'etcd-0', FILE: 'backup.db' });
   assert.deepEqual(terminal.listFiles(), ['backup.db']);
   await replaceSlowly(stage, 'etcd-1');
 
   // The taint comes last, to show that local volumes don't need it.
-  await terminal.follow('taint', { NODE: node });
+  await terminal.follow('docs/repair.md:taint', { NODE: node });
   await waitUntil(`no replica is left on ${node}`, () =>
     [...guard.pods.values()].every((pod) => getNode(pod) !== node),
   );
@@ -191,15 +191,17 @@ async function restoreToOneMember(stage: Stage, survivor: string): Promise<void>
   const terminal = new RepairTerminal(etcd.namespace);
   const { lost } = await loseQuorum(stage, terminal, survivor, 'kill');
   const listing = await waitUntil("the listing gives the scheduler's reason", async () => {
-    const output = await terminal.follow('show');
+    const output = await terminal.follow('docs/repair.md:show');
     return output.match(/The scheduler says/g)?.length === 2 && output;
   });
   assert.match(listing, /#no-spare-node/);
   assert.doesNotMatch(listing, /delete/, 'the listing suggests a deletion again');
 
   const [file = ''] = terminal.listFiles();
-  await terminal.follow('shrink');
-  await (survivor === 'etcd-0' ? terminal.follow('single') : terminal.follow('other', { FILE: file }));
+  await terminal.follow('docs/repair.md:shrink');
+  await (survivor === 'etcd-0'
+    ? terminal.follow('docs/repair.md:single')
+    : terminal.follow('docs/repair.md:other', { FILE: file }));
   await writer.awaitWrite();
   await writer.verify(['etcd-0']);
 
@@ -207,12 +209,12 @@ async function restoreToOneMember(stage: Stage, survivor: string): Promise<void>
   const { items } = await cluster.request<V1PersistentVolumeClaimList>('GET', `${etcd.path}/persistentvolumeclaims`);
   const old = items.filter(({ metadata, status }) => metadata?.name !== 'data-etcd-0' && status?.phase === 'Bound');
   for (const { metadata, spec } of old) {
-    await terminal.follow('aside', { PVC: metadata?.name ?? '', VOLUME: spec?.volumeName ?? '' });
+    await terminal.follow('docs/repair.md:aside', { PVC: metadata?.name ?? '', VOLUME: spec?.volumeName ?? '' });
   }
-  await terminal.follow('grow');
-  await terminal.follow('regrow');
+  await terminal.follow('docs/repair.md:grow');
+  await terminal.follow('docs/repair.md:regrow');
   await awaitHealthyVoters(stage, MEMBERS.length);
-  await terminal.follow('resume');
+  await terminal.follow('docs/replace-member.md:resume');
 }
 
 export const REPAIRS: readonly Scenario[] = [

@@ -4,7 +4,7 @@ import { MEMBERS } from '../../driver/etcd.ts';
 import { getNode } from '../../driver/pods.ts';
 import { kubectl, QUIET, run } from '../../driver/programs.ts';
 import { waitUntil } from '../../driver/wait.ts';
-import { readBlocks } from '../../../harness/docs/installation-pages.ts';
+import { readBlock } from '../../../harness/docs/blocks.ts';
 import { awaitOldVolumesGone } from '../drain.ts';
 import { inAuditMode } from '../mode.ts';
 import { awaitHealthyVoters, requestDeletion } from '../protection.ts';
@@ -17,7 +17,7 @@ interface StatusOutput {
 
 /** Runs the documented command. Its exit code is 3 while the etcd of an earlier scenario is being deleted. */
 function runStatus(output: 'table' | 'json'): Promise<string> {
-  const [command = ''] = readBlocks('docs/audit-mode.md', 'Switch to enforcing');
+  const command = readBlock('docs/audit-mode.md:status');
   return run('bash', ['-c', `${command.trim()} -o ${output} || [ $? = 3 ]`], output === 'json' ? QUIET : {});
 }
 

@@ -1,7 +1,7 @@
 // Repairs of docs/repair.md that need no restore.
+import { readBlock, type BlockId } from '../../../harness/docs/blocks.ts';
 import { findMemberRow } from '../../driver/member-table.ts';
 import { kubectl } from '../../driver/programs.ts';
-import { fillIn, readBlock } from '../../driver/terminal.ts';
 import { pause, waitUntil } from '../../driver/wait.ts';
 import { enableAuthentication } from '../access.ts';
 import { raiseCorruptAlarm } from '../damage.ts';
@@ -16,7 +16,7 @@ const VIA = 'etcd-0';
 
 async function resumeUpdates({ etcd, page }: Site): Promise<void> {
   await awaitGuarded(etcd);
-  await page.follow('resume');
+  await page.follow('docs/replace-member.md:resume');
   await checkKeys(etcd, ['first']);
 }
 
@@ -37,19 +37,24 @@ async function replaceLeader(site: Site): Promise<void> {
 async function removeMemberWithoutPod({ etcd, page }: Site): Promise<void> {
   const add = ['member', 'add', 'etcd-3', `--peer-urls=${etcd.getPeerUrl('etcd-3')}`];
   await retry('etcd-3 is added', () => etcd.etcdctl(VIA, add));
-  const { id } = findMemberRow(await page.follow('list', { VIA }), 'etcd-3');
-  await page.repeat('remove', { VIA, ID: id });
+  const { id } = findMemberRow(await page.follow('docs/replace-member.md:list', { VIA }), 'etcd-3');
+  await page.repeat('docs/replace-member.md:remove', { VIA, ID: id });
 }
 
 /** Omits the block `prepare`, because `replaceLeader` has already changed the pod template. */
 async function clearCorruptAlarm({ etcd, page }: Site): Promise<void> {
   const id = await etcd.readMemberId('etcd-2');
   await raiseCorruptAlarm(etcd, 'etcd-2');
-  await page.watch('alarms', { VIA }, /CORRUPT/);
-  await page.follow('hashes', { VIA });
-  await page.repeat('remove', { VIA, ID: id });
-  await page.repeat('disarm', { VIA });
-  await page.repeat('add', { VIA, POD: 'etcd-2', PVC: 'data-etcd-2', URL: etcd.getPeerUrl('etcd-2') });
+  await page.watch('docs/repair.md:alarms', { VIA }, /CORRUPT/);
+  await page.follow('docs/repair.md:hashes', { VIA });
+  await page.repeat('docs/replace-member.md:remove', { VIA, ID: id });
+  await page.repeat('docs/repair.md:disarm', { VIA });
+  await page.repeat('docs/replace-member.md:add', {
+    VIA,
+    POD: 'etcd-2',
+    PVC: 'data-etcd-2',
+    URL: etcd.getPeerUrl('etcd-2'),
+  });
   await checkKeys(etcd, ['first']);
 }
 
@@ -57,7 +62,12 @@ async function clearCorruptAlarm({ etcd, page }: Site): Promise<void> {
 async function replaceInOneLine({ etcd, page }: Site): Promise<void> {
   // etcd changes its member list only once all members have been connected for five seconds.
   await pause(5_000);
-  await page.follow('bitnami', { VIA, ID: await etcd.readMemberId('etcd-2'), POD: 'etcd-2', PVC: 'data-etcd-2' });
+  await page.follow('docs/replace-member.md:bitnami', {
+    VIA,
+    ID: await etcd.readMemberId('etcd-2'),
+    POD: 'etcd-2',
+    PVC: 'data-etcd-2',
+  });
   const add = ['member', 'add', 'etcd-2', `--peer-urls=${etcd.getPeerUrl('etcd-2')}`];
   await retry('etcd-2 is added', () => etcd.etcdctl(VIA, add));
   await checkKeys(etcd, ['first']);
@@ -73,9 +83,9 @@ async function exceedQuota(etcd: RepairedEtcd): Promise<void> {
 
 async function clearNoSpaceAlarm({ etcd, page }: Site): Promise<void> {
   await exceedQuota(etcd);
-  await page.watch('alarms', { VIA }, /NOSPACE/);
-  await page.follow('nospace', { VIA, REVISION: await etcd.readStatus(VIA, 'Revision') });
-  await page.follow('disarm', { VIA });
+  await page.watch('docs/repair.md:alarms', { VIA }, /NOSPACE/);
+  await page.follow('docs/repair.md:nospace', { VIA, REVISION: await etcd.readStatus(VIA, 'Revision') });
+  await page.follow('docs/repair.md:disarm', { VIA });
 }
 
 export const members: Scenario = {
@@ -107,10 +117,10 @@ export const terminating: Scenario = {
     await transferLeadership(etcd, VIA);
     await etcd.breakGlass('pvc', 'data-etcd-2');
     await etcd.kubectl('delete', 'pvc', 'data-etcd-2', '--wait=false');
-    await page.follow('prepare');
-    await page.repeat('remove', { VIA, ID: await etcd.readMemberId('etcd-2') });
+    await page.follow('docs/replace-member.md:prepare');
+    await page.repeat('docs/replace-member.md:remove', { VIA, ID: await etcd.readMemberId('etcd-2') });
     const words = { VIA, POD: 'etcd-2', PVC: 'data-etcd-2', URL: etcd.getPeerUrl('etcd-2') };
-    await page.follow('add', words, { edit: addPauses });
+    await page.follow('docs/replace-member.md:add', words, { edit: addPauses });
     await resumeUpdates(site);
   },
 };
@@ -130,11 +140,11 @@ export const declined: Scenario = {
     const words = { VIA, POD: 'etcd-2', PVC: 'data-etcd-2', URL: etcd.getPeerUrl('etcd-2') };
     await install(etcd);
     await transferLeadership(etcd, VIA);
-    await page.follow('prepare');
+    await page.follow('docs/replace-member.md:prepare');
     for (const answers of ['n n n', 'n y n', 'y y y', 'y n y', 'y y n', 'y y y']) {
-      const { id } = findMemberRow(await page.follow('list', { VIA }), 'etcd-2');
-      await page.repeat('remove', { VIA, ID: id });
-      await page.follow('add', words, { edit: (commands) => answerPrompts(commands, answers) });
+      const { id } = findMemberRow(await page.follow('docs/replace-member.md:list', { VIA }), 'etcd-2');
+      await page.repeat('docs/replace-member.md:remove', { VIA, ID: id });
+      await page.follow('docs/replace-member.md:add', words, { edit: (commands) => answerPrompts(commands, answers) });
       // Long enough for the container to start again, on whichever volume it has.
       await pause(20_000);
       await etcd.etcdctl(VIA, ['put', 'answers', answers]);
@@ -156,12 +166,12 @@ export const credentials: Scenario = {
     const { etcd, page } = site;
     await installWithTls(etcd, { env: { ETCD_BCRYPT_COST: '4' } });
     await makeCertificates(etcd, 'other-authority');
-    await page.follow('authority', { PODS: etcd.members.join(' ') });
+    await page.follow('docs/repair.md:authority', { PODS: etcd.members.join(' ') });
     await checkKeys(etcd, ['first']);
 
     await enableAuthentication(etcd, 'first');
     const words = { VIA, SECRET: 'etcd-login', PASSWORD: 'second' };
-    await page.follow('password', words, { edit: avoidPrompts, input: 'second\n' });
+    await page.follow('docs/repair.md:password', words, { edit: avoidPrompts, input: 'second\n' });
     etcd.etcdctlFlags.push('--user=root:second');
     await settle(etcd);
     await page.pasteReplacement('etcd-2');
@@ -172,18 +182,18 @@ export const credentials: Scenario = {
 /** Follows the steps of deploy/etcd/README.md. */
 async function addFourthMember(site: Site): Promise<void> {
   const { etcd, terminal } = site;
-  const paste = (block: string, words = {}): Promise<string> => {
-    const { commands } = readBlock('deploy/etcd/README.md', block);
+  const paste = (block: BlockId, words = {}): Promise<string> => {
+    const commands = readBlock(block, words);
     const inNamespace = commands.replaceAll(/(?<=-n )etcd|etcd(?=\.svc)/g, etcd.namespace);
-    return retry(`the block ${block} succeeds`, () => terminal.paste(fillIn(inNamespace, words)));
+    return retry(`the block ${block} succeeds`, () => terminal.paste(inNamespace));
   };
-  const printed = await paste('learner');
+  const printed = await paste('deploy/etcd/README.md:learner');
   const settings = printed.replaceAll('"', '').match(/^ETCD_INITIAL_CLUSTER(_STATE)?=.*/gm) ?? [];
   await etcd.kubectl('set', 'env', 'statefulset/etcd', ...settings);
   await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=4');
-  await paste('promote', { ID: /Member +(\w+) added/.exec(printed)?.[1] });
+  await paste('deploy/etcd/README.md:promote', { ID: /Member +(\w+) added/.exec(printed)?.[1] });
   await waitUntil('four voters are healthy', async () => (await etcd.readGuard())?.status?.healthyVoters === 4);
-  await site.page.follow('resume');
+  await site.page.follow('docs/replace-member.md:resume');
 }
 
 export const missing: Scenario = {
@@ -194,15 +204,17 @@ export const missing: Scenario = {
     const { etcd, page } = site;
     await install(etcd, { set: { persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' } } });
     const words = { FILE: 'statefulset.yaml' };
-    await page.follow('parallel', words, { edit: (commands) => commands.replace('Parallel', 'OrderedReady') });
-    await page.follow('recreate', words);
+    await page.follow('docs/repair.md:parallel', words, {
+      edit: (commands) => commands.replace('Parallel', 'OrderedReady'),
+    });
+    await page.follow('docs/repair.md:recreate', words);
     await etcd.patchGuard({ suspend: true });
     await etcd.kubectl('delete', 'pod', ...etcd.members, '--wait=false');
     await etcd.patchGuard({ suspend: false });
     await waitUntil('only etcd-0 runs', () => etcd.pods.size === 1 && etcd.isRunning('etcd-0'));
 
-    await page.follow('parallel', words);
-    await page.follow('recreate', words);
+    await page.follow('docs/repair.md:parallel', words);
+    await page.follow('docs/repair.md:recreate', words);
     await checkKeys(etcd, ['first']);
     await addFourthMember(site);
     // The final check expects the leader among the first three members.

@@ -55,9 +55,9 @@ export const quota: Scenario = {
   async run({ etcd, restore, page }) {
     const limit = ['--', '--quota-backend-bytes=4194304'];
     await install(etcd);
-    await page.follow('save', { POD: 'etcd-0', FILE: 'small.db' });
+    await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'small.db' });
     await writeMegabytes(etcd, 6);
-    await page.follow('save', { POD: 'etcd-0', FILE: 'large.db' });
+    await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'large.db' });
     await restore.expectRefusal(/--quota-backend-bytes/, [...forceSnapshot('large.db'), ...limit]);
     await restore.expect(DONE, /Restored/, [...forceSnapshot('small.db'), ...limit]);
   },
@@ -96,9 +96,14 @@ export const replaced: Scenario = {
     await writeKeys(etcd, 'since');
     await settle(etcd);
 
-    await page.follow('prepare');
-    await page.repeat('remove', { VIA: 'etcd-0', ID: await etcd.readMemberId('etcd-2') });
-    await page.repeat('add', { VIA: 'etcd-0', POD: 'etcd-2', PVC: 'data-etcd-2', URL: etcd.getPeerUrl('etcd-2') });
+    await page.follow('docs/replace-member.md:prepare');
+    await page.repeat('docs/replace-member.md:remove', { VIA: 'etcd-0', ID: await etcd.readMemberId('etcd-2') });
+    await page.repeat('docs/replace-member.md:add', {
+      VIA: 'etcd-0',
+      POD: 'etcd-2',
+      PVC: 'data-etcd-2',
+      URL: etcd.getPeerUrl('etcd-2'),
+    });
     await awaitKeys(etcd, 'etcd-2', 'since');
     await restore.expectRefusal(/is gone from etcd-2/, UNDO);
     await etcd.setStrategy({ type: 'RollingUpdate', rollingUpdate: { partition: 2 } });
