@@ -15,6 +15,7 @@ import {
 } from '../kubernetes/api/metav1.ts';
 import type { Placement } from './placement.ts';
 import type { CachedGuard } from './watched-guards.ts';
+import type { UnprotectedClaims } from './deletion-protection.ts';
 
 /** A resolved EtcdGuard, with the context needed to compute its conditions. */
 export type GuardWithContext = ResolvedGuard & GuardContext;
@@ -27,7 +28,7 @@ interface GuardContext extends Protection {
   /** The result of `NodeCache.read` for its pods. */
   readonly nodes?: Placement['nodes'];
   /** The result of `readLostClaims`. */
-  readonly lostClaims?: readonly string[];
+  readonly lostClaims?: UnprotectedClaims;
 }
 
 /** The Accepted condition, which does not depend on etcd's answers. */

@@ -1,5 +1,6 @@
 import { describeHowToProtect } from '../decision/messages/deletion-protection.ts';
 import { formatNames } from '../decision/messages/format.ts';
+import { isBreakGlassActive } from '../decision/rules/break-glass.ts';
 import { API_TIMEOUT_MS, onApiError, type KubernetesObject } from '../kubernetes/api/api.ts';
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import { claimsIn } from '../kubernetes/api/resources.ts';
@@ -9,26 +10,35 @@ import {
   listProtectedClaims,
   listRecordedClaims,
 } from '../kubernetes/guards/deletion-protection.ts';
+import { getBreakGlass } from '../kubernetes/members/pod-facts.ts';
 import { findManagingTool } from '../objects/managing-tool.ts';
 import { toSentence } from '../text/sentence.ts';
 import type { GuardSnapshot } from './observation.ts';
 
-/** Returns the uids of the protected claims that are known to be terminating, lost or gone. Nothing can keep those. */
-export async function readLostClaims({ object, snapshot }: ResolvedGuard): Promise<readonly string[]> {
-  if (snapshot === null) return [];
+/**
+ * Why deletion protection does not keep a claim, by the claim's uid. A `lost` claim is terminating, lost or gone. An
+ * `overridden` claim has an active break-glass annotation.
+ */
+export type UnprotectedClaims = ReadonlyMap<string, 'lost' | 'overridden'>;
+
+/** Returns the recorded claims that deletion protection is known not to keep. */
+export async function readLostClaims({ object, snapshot }: ResolvedGuard): Promise<UnprotectedClaims> {
+  if (snapshot === null) return new Map();
   const reads = listProtectedClaims(object).map(async ({ name, uid }) => {
     const claim = await snapshot.api.get(claimsIn(snapshot.guard.namespace), name, API_TIMEOUT_MS);
     const isLost =
       claim?.metadata.uid !== uid || claim.metadata.deletionTimestamp !== undefined || claim.status?.phase === 'Lost';
-    return isLost ? [uid] : [];
+    if (isLost) return [[uid, 'lost'] as const];
+    const breakGlass = getBreakGlass(claim.metadata.annotations ?? {});
+    return isBreakGlassActive(breakGlass, Date.now()) ? [[uid, 'overridden'] as const] : [];
   });
-  return (await Promise.all(reads.map((read) => read.catch(onApiError([]))))).flat();
+  return new Map((await Promise.all(reads.map((read) => read.catch(onApiError([]))))).flat());
 }
 
 /** Builds the DeletionProtected condition. Returns null unless `policy.deletionProtection` is true. */
 export function buildDeletionProtectedCondition(
   guard: KubernetesObject,
-  lostClaims: readonly string[] = [],
+  unprotected: UnprotectedClaims = new Map(),
 ): ConditionState | null {
   if (getDeletionProtection(guard) !== true) return null;
   const recorded = listRecordedClaims(guard);
@@ -38,16 +48,19 @@ export function buildDeletionProtectedCondition(
       'deletion protection is on, but keeps nothing: no member with data on a PVC has answered',
     );
   }
-  const claims = recorded.filter(({ uid }) => !lostClaims.includes(uid)).map(({ name }) => name);
-  if (claims.length === 0) {
-    return buildFalseCondition(
-      'ClaimTerminating',
-      'deletion protection is on, but keeps nothing: each PVC is being deleted, is lost or is gone',
-    );
+  const kept = recorded.filter(({ uid }) => !unprotected.has(uid)).map(({ name }) => name);
+  const overridden = recorded.filter(({ uid }) => unprotected.get(uid) === 'overridden').map(({ name }) => name);
+  const override = overridden.length === 0 ? null : `break-glass allows deleting ${formatNames(overridden)}`;
+  if (kept.length > 0) {
+    const protection = `deletion protection keeps ${formatNames(kept)}, also while etcd is stopped or deleted`;
+    return buildTrueCondition('ClaimsProtected', override === null ? protection : `${protection}; ${override}`);
   }
-  return buildTrueCondition(
-    'ClaimsProtected',
-    `deletion protection keeps ${formatNames(claims)}, also while etcd is stopped or deleted`,
+  if (override !== null) {
+    return buildFalseCondition('BreakGlass', `deletion protection is on, but keeps nothing: ${override}`);
+  }
+  return buildFalseCondition(
+    'ClaimTerminating',
+    'deletion protection is on, but keeps nothing: each PVC is being deleted, is lost or is gone',
   );
 }
 

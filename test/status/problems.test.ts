@@ -511,6 +511,36 @@ describe('PVCs', () => {
     await expectShownEverywhere('DeletionProtected', 'keeps nothing');
   });
 
+  describe('with break-glass', () => {
+    function putOverriddenClaim(pod: string, durationMs: number): void {
+      const claim = claimObject(`data-${pod}`);
+      const until = new Date(Date.now() + durationMs).toISOString();
+      const annotations = { 'etcd-guard.io/break-glass': 'retained', 'etcd-guard.io/break-glass-until': until };
+      api.put({ ...claim, metadata: { ...claim.metadata, annotations } });
+    }
+
+    test('are not said to be kept by deletion protection until the override expires', async () => {
+      changeSpec({ policy: { deletionProtection: true } });
+      putOverriddenClaim('etcd-1', 2 * INTERVAL_MS);
+      await advance(INTERVAL_MS);
+      const message =
+        'protection keeps data-etcd-0, data-etcd-2, also while etcd is stopped or deleted; break-glass allows deleting data-etcd-1';
+      expect(findCondition('DeletionProtected')?.message).toContain(message);
+      expect(await readNotes()).toContain(message);
+
+      await advance(2 * INTERVAL_MS);
+      expect(findCondition('DeletionProtected')?.message).toMatch(/keeps data-etcd-0, data-etcd-1, .* or deleted$/);
+    });
+
+    test('make DeletionProtected False if no other is left', async () => {
+      changeSpec({ policy: { deletionProtection: true } });
+      for (const pod of PODS) putOverriddenClaim(pod, 2 * INTERVAL_MS);
+      await advance(INTERVAL_MS);
+      expect(findCondition('DeletionProtected')).toMatchObject({ status: 'False', reason: 'BreakGlass' });
+      expect(await readNotes()).toContain('keeps nothing: break-glass allows deleting data-etcd-0, ');
+    });
+  });
+
   test("that can't be read are still listed under deletion protection", async () => {
     changeSpec({ policy: { deletionProtection: true } });
     failReads('persistentvolumeclaims', 'timeout');
