@@ -31,8 +31,9 @@ test.each([
 
 test('the blocks are plain commands, and override the protection of a PVC only once its volume is retained', () => {
   for (const { commands } of BLOCKS) {
-    for (const line of commands.split('\n')) expect(line).toMatch(/^ *(kubectl |etcd-guard restore |--)/);
-    expect(commands).not.toMatch(/\$|#|deletionProtection/);
+    const lines = commands.replaceAll('\\\n', '').split('\n');
+    for (const line of lines) expect(line).toMatch(/^ *(kubectl |etcd-guard restore |jq |rm |--)/);
+    expect(commands).not.toMatch(/\$\w|#|deletionProtection/);
     expect(commands).not.toMatch(/(?<!"persistentVolumeReclaimPolicy":"Retain"[^]*) pvc .*break-glass/);
   }
 });

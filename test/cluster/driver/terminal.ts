@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import * as blocks from '../../harness/docs/blocks.ts';
 import { Invocation, type Outcome, type RunOptions } from './programs.ts';
 import { getScope } from './scope.ts';
+import { waitUntil } from './wait.ts';
 
 export { fillIn } from '../../harness/docs/blocks.ts';
 
@@ -42,6 +43,18 @@ export class Terminal {
   async paste(commands: string, options?: RunOptions): Promise<string> {
     const { exitCode, output } = await this.attempt(commands, options);
     assert.ok(exitCode === 0, `${commands} ended with ${exitCode}:\n${output}`);
+    return output;
+  }
+
+  /** Runs the command on a pseudo-terminal, and types the text once it has printed this line. Returns all output. */
+  async interact(command: string, line: RegExp, text: string): Promise<string> {
+    const script = process.platform === 'darwin' ? ['/dev/null', 'bash', '-c', command] : ['-ec', command, '/dev/null'];
+    const input = Promise.withResolvers<string>();
+    const invocation = this.start(['script', '-q', ...script], { input: input.promise });
+    await waitUntil(`the terminal shows ${line}`, () => line.test(invocation.output) || invocation.hasEnded);
+    input.resolve(text);
+    const { exitCode, output } = await invocation.outcome;
+    assert.ok(exitCode === 0, `${command} ended with ${exitCode}:\n${output}`);
     return output;
   }
 

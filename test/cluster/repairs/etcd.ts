@@ -3,22 +3,23 @@ import assert from 'node:assert/strict';
 import type { Cluster } from '../driver/cluster.ts';
 import { Etcd } from '../driver/etcd.ts';
 import { kubectl, run, type RunOptions } from '../driver/programs.ts';
+import { waitUntil } from '../driver/wait.ts';
 
 /** In a merge patch, null removes a field. */
 type MergePatch<T> = { readonly [Field in keyof T]?: T[Field] | null } | null;
 
-/** A StatefulSet of three members. It is reached through etcdctl in its pods, which also works with TLS. */
+/** A StatefulSet of etcd members. It is reached through etcdctl in its pods, which also works with TLS. */
 export class RepairedEtcd extends Etcd {
   /** Of the StatefulSet and its EtcdGuard. */
   readonly name: string;
   readonly members: readonly string[];
-  /** What each etcdctl needs, also on the page. A scenario adds to them when it turns on TLS or authentication. */
+  /** What the test's own etcdctl needs. A scenario adds to them when it turns on TLS or authentication. */
   readonly etcdctlFlags: string[] = [];
 
-  constructor(cluster: Cluster, namespace: string, name: string) {
+  constructor(cluster: Cluster, namespace: string, name: string, size: number) {
     super(cluster, namespace);
     this.name = name;
-    this.members = [0, 1, 2].map((ordinal) => `${name}-${ordinal}`);
+    this.members = Array.from({ length: size }, (_, ordinal) => `${name}-${ordinal}`);
   }
 
   kubectl(...words: readonly string[]): Promise<string> {
@@ -49,6 +50,30 @@ export class RepairedEtcd extends Etcd {
 
   getPeerUrl(pod: string): string {
     return `http://${pod}.etcd.${this.namespace}.svc:2380`;
+  }
+
+  formatInitialCluster(members: readonly string[]): string {
+    return members.map((member) => `${member}=${this.getPeerUrl(member)}`).join(',');
+  }
+
+  async setInitialCluster(members: readonly string[]): Promise<void> {
+    const variable = `ETCD_INITIAL_CLUSTER=${this.formatInitialCluster(members)}`;
+    await this.kubectl('set', 'env', `statefulset/${this.name}`, '-c', 'etcd', variable);
+  }
+
+  /** For a StatefulSet with `Variant.stateByFlag`. */
+  async setStateFlag(state: string): Promise<void> {
+    const containers = [{ name: 'etcd', args: [`--initial-cluster-state=${state}`] }];
+    const patch = JSON.stringify({ spec: { template: { spec: { containers } } } });
+    await this.kubectl('patch', 'statefulset', this.name, '-p', patch);
+  }
+
+  /** Waits until the EtcdGuard shows this many voters, and all of them as healthy. */
+  async awaitHealthyVoters(count: number): Promise<void> {
+    await waitUntil(`${count} voters are healthy`, async () => {
+      const { voters, healthyVoters } = (await this.readGuard())?.status ?? {};
+      return voters === count && healthyVoters === count;
+    });
   }
 
   /** Asks the API server, since `pods` may lag behind a change that was just made. */

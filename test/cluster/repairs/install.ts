@@ -3,7 +3,7 @@ import type { KubernetesObject } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { readBlock } from '../../harness/docs/blocks.ts';
-import { ROOT, run } from '../driver/programs.ts';
+import { ROOT, run, type RunOptions } from '../driver/programs.ts';
 import { getScope } from '../driver/scope.ts';
 import type { RepairedEtcd } from './etcd.ts';
 import { writeKeys } from './keys.ts';
@@ -38,8 +38,15 @@ async function installKustomization(etcd: RepairedEtcd, directory: string, varia
   assert.ok(set, `${directory} has no StatefulSet`);
   chooseImage(objects);
   applyVariant(set, variant);
+  if (variant.asRoot) allowRoot(objects);
   if (variant.scripted) await createScripts(etcd);
   await start(etcd, objects);
+}
+
+function allowRoot(objects: readonly KubernetesObject[]): void {
+  const labels = objects.find(({ kind }) => kind === 'Namespace')?.metadata?.labels;
+  assert.ok(labels);
+  labels['pod-security.kubernetes.io/enforce'] = 'baseline';
 }
 
 function chooseImage(objects: readonly KubernetesObject[]): void {
@@ -62,7 +69,11 @@ export async function createScripts(etcd: RepairedEtcd): Promise<void> {
 }
 
 /** Creates or replaces the Secrets. Each name of an authority stands for another CA. */
-export async function makeCertificates({ namespace }: RepairedEtcd, authority: string): Promise<void> {
+export async function makeCertificates(
+  { namespace }: RepairedEtcd,
+  authority: string,
+  env: RunOptions['env'] = {},
+): Promise<void> {
   const script = join(ROOT, 'deploy/etcd/components/tls/make-certificates.sh');
-  await run(script, [join(getScope().directory, authority)], { env: { NAMESPACE: namespace } });
+  await run(script, [join(getScope().directory, authority)], { env: { ...env, NAMESPACE: namespace } });
 }

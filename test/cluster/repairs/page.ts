@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readBlock, type BlockId } from '../../harness/docs/blocks.ts';
+import { fillIn, readBlock, type BlockId } from '../../harness/docs/blocks.ts';
 import { addToPath, quote } from '../driver/context.ts';
-import type { Outcome } from '../driver/programs.ts';
+import type { Outcome, RunOptions } from '../driver/programs.ts';
+import { getScope } from '../driver/scope.ts';
 import type { Terminal } from '../driver/terminal.ts';
 import { pause } from '../driver/wait.ts';
 import type { RepairedEtcd } from './etcd.ts';
@@ -10,11 +12,29 @@ import { retry } from './retry.ts';
 
 type Words = Readonly<Record<string, string>>;
 
-interface FollowOptions {
-  /** What the user types. */
-  readonly input?: string;
-  /** Changes the commands, where they can't run as they are written. */
-  readonly edit?: (commands: string) => string;
+interface FollowOptions extends Pick<RunOptions, 'env' | 'input'> {
+  /** The pause between two commands of the block. */
+  readonly pauseSeconds?: number;
+}
+
+interface Addition {
+  readonly command: string;
+  readonly options: string;
+}
+
+const KUBERC = `apiVersion: kubectl.config.k8s.io/v1beta1
+kind: Preference
+defaults:
+  - command: delete
+    options: [{ name: interactive, default: 'true' }]
+`;
+
+/** Makes kubectl ask before each deletion, and gives these answers. */
+export function answerPrompts(...answers: readonly string[]): FollowOptions {
+  const home = join(getScope().directory, 'home');
+  mkdirSync(join(home, '.kube'), { recursive: true });
+  writeFileSync(join(home, '.kube/kuberc'), KUBERC);
+  return { env: { HOME: home, KUBERC: '' }, input: answers.map((answer) => `${answer}\n`).join('') };
 }
 
 /** Puts the page's `etcd-guard restore NAME -n NS` in the PATH, as the script that builds and runs it. */
@@ -30,32 +50,50 @@ exec ${quote(join(checkout, 'scripts/restore.sh'))} "$namespace" "$name" "$@"`;
 export class Page {
   readonly #etcd: RepairedEtcd;
   readonly #terminal: Terminal;
+  readonly #additions: Addition[] = [];
 
   constructor(etcd: RepairedEtcd, terminal: Terminal) {
     this.#etcd = etcd;
     this.#terminal = terminal;
   }
 
-  /** Pastes the block, with its words in capitals replaced. Returns standard output. */
+  /** From now on, adds options to this command in each block. Only for options that the page tells the reader to add. */
+  addOptions(command: string, options: string): void {
+    this.#additions.push({ command, options: options.trim() });
+  }
+
+  /** Pastes the block, with its words in capitals replaced. */
+  attempt(block: BlockId, words: Words = {}, { pauseSeconds, ...options }: FollowOptions = {}): Promise<Outcome> {
+    const commands = this.#read(block, words);
+    const paced = pauseSeconds === undefined ? commands : commands.replaceAll('&&', `&& sleep ${pauseSeconds} &&`);
+    return this.#terminal.attempt(paced, options);
+  }
+
+  /** Like `attempt`, but throws if the block fails. Returns standard output. */
   async follow(block: BlockId, words: Words = {}, options: FollowOptions = {}): Promise<string> {
-    const { exitCode, output, stdout } = await this.#attempt(block, words, options);
+    const { exitCode, output, stdout } = await this.attempt(block, words, options);
     assert.ok(exitCode === 0, `the block ${block} ended with ${exitCode}:\n${output}`);
     return stdout;
   }
 
   /** Follows the block again and again, until it succeeds. */
-  async repeat(block: BlockId, words: Words): Promise<void> {
-    await retry(`the block ${block} succeeds`, () => this.follow(block, words));
+  repeat(block: BlockId, words: Words): Promise<string> {
+    return retry(`the block ${block} succeeds`, () => this.follow(block, words));
   }
 
   /** Follows the block again and again, until it prints this text. It need not succeed. */
   watch(block: BlockId, words: Words, text: RegExp): Promise<RegExpExecArray> {
     return retry(`the block ${block} prints ${text}`, async () => {
-      const { output } = await this.#attempt(block, words);
+      const { output } = await this.attempt(block, words);
       const match = text.exec(output);
       assert.ok(match, output);
       return match;
     });
+  }
+
+  /** Pastes a block that opens a shell in a pod, and types the commands there. Returns what the terminal has shown. */
+  typeInShell(block: BlockId, words: Words, commands: string): Promise<string> {
+    return this.#terminal.interact(this.#read(block, words), /see a command prompt/, `${commands}exit\n`);
   }
 
   /** Runs the command that etcd-guard prints when it denies the deletion of the pod's PVC. */
@@ -67,11 +105,12 @@ export class Page {
     await this.#terminal.paste(command);
   }
 
-  #attempt(block: BlockId, words: Words, { input = '', edit }: FollowOptions = {}): Promise<Outcome> {
-    const { namespace, name, etcdctlFlags } = this.#etcd;
-    const etcdctl = ['etcdctl', ...etcdctlFlags.map(quote)].join(' ');
-    const filledIn = readBlock(block, { NS: namespace, NAME: name, CONTAINER: 'etcd', ...words });
-    const commands = filledIn.replaceAll('etcdctl', () => etcdctl);
-    return this.#terminal.attempt(edit?.(commands) ?? commands, { input });
+  #read(block: BlockId, words: Words): string {
+    const { namespace, name } = this.#etcd;
+    let commands = readBlock(block);
+    for (const { command, options } of this.#additions) {
+      commands = commands.replaceAll(command, () => `${command} ${options}`);
+    }
+    return fillIn(commands, { NS: namespace, NAME: name, CONTAINER: 'etcd', ...words });
   }
 }

@@ -27,7 +27,8 @@ export class Runner {
     return {
       name: scenario.name,
       run: async () => {
-        const etcd = new RepairedEtcd(this.#cluster, `e2e-${scenario.name}`, scenario.statefulSet ?? 'etcd');
+        const { name, statefulSet = 'etcd', size = 3 } = scenario;
+        const etcd = new RepairedEtcd(this.#cluster, `e2e-${name}`, statefulSet, size);
         await this.#createNamespace(etcd);
         await etcd.logStateOnFailure(() => this.#play(scenario, etcd));
       },

@@ -25,6 +25,8 @@ export interface Scenario {
   readonly summary: string;
   /** The name of the StatefulSet and its EtcdGuard. By default, etcd. */
   readonly statefulSet?: string;
+  /** The number of members. By default, 3. */
+  readonly size?: number;
   /** The batches of keys that each member must have at the end. The installation writes the batch `first`. */
   readonly keeps: readonly string[];
   run(site: Site): Promise<void>;

@@ -9,6 +9,10 @@ export interface Variant {
   readonly sidecar?: boolean;
   /** Starts etcd by test/fixtures/repairs/start.sh. */
   readonly scripted?: boolean;
+  /** Sets the initial cluster state with a flag instead of a variable. */
+  readonly stateByFlag?: boolean;
+  /** Runs etcd as root, under the Pod Security level `baseline`. */
+  readonly asRoot?: boolean;
   readonly env?: Readonly<Record<string, string>>;
   /** Gives each member a second PVC. */
   readonly secondVolume?: { readonly name: string; readonly mountPath: string };
@@ -28,6 +32,8 @@ export function applyVariant(set: V1StatefulSetSpec, variant: Variant): void {
   speedUp(pod, etcd);
   setEnv(etcd, variant.env ?? {});
   for (const probe of variant.withoutProbes ?? []) delete etcd[probe];
+  if (variant.stateByFlag) setStateByFlag(etcd);
+  if (variant.asRoot) pod.securityContext = { runAsUser: 0 };
   if (variant.secondVolume) addVolume(set, etcd, variant.secondVolume);
   if (variant.sidecar) addSidecar(pod, etcd);
   if (variant.scripted) startByScript(pod, etcd);
@@ -49,6 +55,11 @@ function speedUp(pod: V1PodSpec, etcd: V1Container): void {
 export function setEnv(container: V1Container, values: Readonly<Record<string, string>>): void {
   const kept = (container.env ?? []).filter(({ name }) => !(name in values));
   container.env = [...kept, ...Object.entries(values).map(([name, value]) => ({ name, value }))];
+}
+
+function setStateByFlag(etcd: V1Container): void {
+  etcd.env = (etcd.env ?? []).filter(({ name }) => name !== 'ETCD_INITIAL_CLUSTER_STATE');
+  etcd.args = ['--initial-cluster-state=new'];
 }
 
 function addVolume(set: V1StatefulSetSpec, etcd: V1Container, mount: { name: string; mountPath: string }): void {

@@ -1,12 +1,15 @@
 import type { Scenario } from '../scenario.ts';
+import { authorities, credentials } from './credentials.ts';
 import { colleague, context, crashing, deleted, silent } from './disturbances.ts';
 import { digests, pull, tools } from './images.ts';
 import { earlier, interrupted, latest, previous } from './interruptions.ts';
 import { ordered, wal } from './layouts.ts';
-import { credentials, declined, members, missing, terminating } from './maintenance.ts';
+import { members, missing } from './maintenance.ts';
 import { killed, snapshot, stale, volumes } from './outages.ts';
 import { passwordless, quota, replaced, split } from './refusals.ts';
+import { bitnami, declined, five, stray, terminating } from './replacements.ts';
 import { guessed, hook, recovery, unannounced } from './scripts.ts';
+import { single } from './single.ts';
 
 /** The longest first, so that a run does not end with one that is left alone. */
 export const SCENARIOS: readonly Scenario[] = [
@@ -22,10 +25,16 @@ export const SCENARIOS: readonly Scenario[] = [
   stale,
   wal,
   credentials,
+  single,
   missing,
+  five,
   terminating,
   killed,
   replaced,
+  recovery,
+  authorities,
+  bitnami,
+  stray,
   silent,
   previous,
   colleague,
@@ -40,5 +49,4 @@ export const SCENARIOS: readonly Scenario[] = [
   quota,
   context,
   deleted,
-  recovery,
 ];

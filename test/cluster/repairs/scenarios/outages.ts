@@ -1,11 +1,10 @@
 // etcd has lost its quorum or its data, and is restored.
-import type { V1PersistentVolumeClaim } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { waitUntil } from '../../driver/wait.ts';
 import { enableAuthentication } from '../access.ts';
-import { crash, fixCrash, LACKS_UNSAVED, raiseCorruptAlarm, runInData } from '../damage.ts';
+import { crash, fixCrash, LACKS_UNSAVED, loseVolume, raiseCorruptAlarm, runInData } from '../damage.ts';
 import type { RepairedEtcd } from '../etcd.ts';
 import { CUT_BYTES, CUT_DOWNLOAD, cutUploads } from '../faults.ts';
 import { install, installStore } from '../install.ts';
@@ -118,20 +117,6 @@ export const snapshot: Scenario = {
   },
 };
 
-/** Takes the volume and its files away from etcd-2, whose new pod then can't start. */
-async function loseVolume(etcd: RepairedEtcd): Promise<void> {
-  const claimPath = `${etcd.path}/persistentvolumeclaims/data-etcd-2`;
-  const volume = (await etcd.cluster.request<V1PersistentVolumeClaim>('GET', claimPath)).spec?.volumeName;
-  assert.ok(volume, 'data-etcd-2 is not bound');
-  await etcd.cluster.request('DELETE', `/api/v1/persistentvolumes/${volume}`);
-  await etcd.cluster.patch(`/api/v1/persistentvolumes/${volume}`, { metadata: { finalizers: null } });
-  await etcd.breakGlass('pod', 'etcd-2');
-  // minikube gives a new PVC the directory of the old one.
-  await runInData(etcd, 'etcd-2', 'kill -STOP $(pidof etcd); rm -r member');
-  await etcd.kubectl('delete', 'pod', 'etcd-2', '--wait=false');
-  await waitUntil('etcd-2 is Pending', () => etcd.pods.get('etcd-2')?.status?.phase === 'Pending');
-}
-
 export const volumes: Scenario = {
   name: 'volumes',
   summary: 'a lost volume, and a member that has bootstrapped its own cluster',
@@ -139,8 +124,7 @@ export const volumes: Scenario = {
   async run({ etcd, restore, page }) {
     await install(etcd, { sidecar: true });
     await page.follow('docs/repair.md:hold');
-    const alone = `ETCD_INITIAL_CLUSTER=etcd-2=${etcd.getPeerUrl('etcd-2')}`;
-    await etcd.kubectl('set', 'env', 'statefulset/etcd', '-c', 'etcd', alone);
+    await etcd.setInitialCluster(['etcd-2']);
     await loseVolume(etcd);
     const lost = await restore.expect(UNCHANGED, /data-etcd-2 has lost its PersistentVolume/, [
       '--from',

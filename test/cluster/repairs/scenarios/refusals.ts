@@ -11,6 +11,7 @@ import { settle } from '../protection.ts';
 import { DONE, forceFrom, forceSnapshot, UNDO, UNFINISHED } from '../restore.ts';
 import { retry } from '../retry.ts';
 import type { Scenario } from '../scenario.ts';
+import { deleteOldData } from '../steps.ts';
 import { setEnv } from '../variant.ts';
 
 /** Adds a fourth member, more-0, in a StatefulSet of its own. */
@@ -50,16 +51,18 @@ export const split: Scenario = {
 
 export const quota: Scenario = {
   name: 'quota',
-  summary: "the snapshot is larger than etcd's quota",
+  summary: "the snapshot is larger than etcd's quota; etcd runs as root, and the old data is deleted",
   keeps: ['first'],
-  async run({ etcd, restore, page }) {
+  async run(site) {
+    const { etcd, restore, page } = site;
     const limit = ['--', '--quota-backend-bytes=4194304'];
-    await install(etcd);
+    await install(etcd, { asRoot: true });
     await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'small.db' });
     await writeMegabytes(etcd, 6);
     await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'large.db' });
     await restore.expectRefusal(/--quota-backend-bytes/, [...forceSnapshot('large.db'), ...limit]);
-    await restore.expect(DONE, /Restored/, [...forceSnapshot('small.db'), ...limit]);
+    const restored = await restore.expect(DONE, /Restored/, [...forceSnapshot('small.db'), ...limit]);
+    await deleteOldData(site, restored, 'baseline');
   },
 };
 

@@ -1,11 +1,14 @@
 // Start scripts and hooks that change etcd's data or its members.
 import assert from 'node:assert/strict';
+import { findPrintedBlocks } from '../../driver/terminal.ts';
 import { crash, runInData } from '../damage.ts';
 import type { RepairedEtcd } from '../etcd.ts';
 import { install } from '../install.ts';
 import { awaitKeys, checkKeys, writeKeys } from '../keys.ts';
+import { awaitGuarded } from '../protection.ts';
 import { DONE, forceFrom, UNCHANGED, UNDO, UNFINISHED } from '../restore.ts';
 import type { Scenario } from '../scenario.ts';
+import { transferLeadership } from '../steps.ts';
 
 export const hook: Scenario = {
   name: 'hook',
@@ -36,11 +39,24 @@ async function installRecovering(etcd: RepairedEtcd, env: Readonly<Record<string
 
 export const recovery: Scenario = {
   name: 'recovery',
-  summary: 'the start script restores a snapshot, and ETCD_DISASTER_RECOVERY says so',
+  summary: 'the start script restores a snapshot, and ETCD_DISASTER_RECOVERY says so; the pod template is changed',
   keeps: ['first', 'today'],
-  async run({ etcd, restore }) {
+  async run({ etcd, terminal, restore, page }) {
     await installRecovering(etcd, { ETCD_DISASTER_RECOVERY: 'yes' });
-    await restore.expectRefusal(/ETCD_DISASTER_RECOVERY/, forceFrom('etcd-0'));
+    const refusal = await restore.expectRefusal(/ETCD_DISASTER_RECOVERY/, forceFrom('etcd-0'));
+
+    // The steps of "Change the pod template" in docs/restore.md.
+    const hold = findPrintedBlocks(refusal).find((block) => block.includes('OnDelete'));
+    await terminal.paste(hold ?? assert.fail('the restore has printed no change of the strategy'));
+    await etcd.kubectl('set', 'env', 'statefulset/etcd', '-c', 'etcd', 'ETCD_DISASTER_RECOVERY-');
+    for (const pod of etcd.members) await runInData(etcd, pod, 'rm ../last-night.db');
+    for (const pod of etcd.members) {
+      await transferLeadership(etcd, pod === 'etcd-0' ? 'etcd-1' : 'etcd-0');
+      await etcd.kubectl('delete', 'pod', pod);
+      await awaitGuarded(etcd);
+    }
+    await restore.expect(DONE, /Restored/, forceFrom('etcd-0'));
+    await page.follow('docs/replace-member.md:resume');
   },
 };
 

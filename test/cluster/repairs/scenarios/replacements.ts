@@ -1,0 +1,135 @@
+// The variants of docs/replace-member.md.
+import assert from 'node:assert/strict';
+import { readBlock } from '../../../harness/docs/blocks.ts';
+import { findMemberRow } from '../../driver/member-table.ts';
+import { pause, waitUntil } from '../../driver/wait.ts';
+import { enableAuthentication } from '../access.ts';
+import { crash, loseVolume } from '../damage.ts';
+import { install } from '../install.ts';
+import { answerPrompts } from '../page.ts';
+import { retry } from '../retry.ts';
+import type { Scenario } from '../scenario.ts';
+import { removeMember, resumeUpdates, transferLeadership, VIA } from '../steps.ts';
+
+/** Long enough for a crashing container to start again. */
+const RESTART_SECONDS = 20;
+
+export const terminating: Scenario = {
+  name: 'terminating',
+  summary: 'a member whose PVC is Terminating is replaced slowly; a flag sets the state, and a sidecar is the default',
+  keeps: ['first'],
+  async run(site) {
+    const { etcd, page } = site;
+    await install(etcd, { sidecar: true, stateByFlag: true });
+    await transferLeadership(etcd, VIA);
+    await etcd.breakGlass('pvc', 'data-etcd-2');
+    await etcd.kubectl('delete', 'pvc', 'data-etcd-2', '--wait=false');
+    await etcd.kubectl('annotate', 'pod', VIA, '--overwrite', 'kubectl.kubernetes.io/default-container=sidecar');
+
+    page.addOptions('kubectl exec VIA', '-c CONTAINER');
+    await page.follow('docs/replace-member.md:hold');
+    await etcd.setStateFlag('existing');
+    const words = await removeMember(site, 'etcd-2');
+    await page.follow('docs/replace-member.md:add', words, { pauseSeconds: RESTART_SECONDS });
+    await resumeUpdates(site);
+  },
+};
+
+export const declined: Scenario = {
+  name: 'declined',
+  summary: "kubectl's prompts are declined while a member is replaced",
+  keeps: ['first'],
+  async run(site) {
+    const { etcd, page } = site;
+    await install(etcd);
+    await transferLeadership(etcd, VIA);
+    await page.follow('docs/replace-member.md:prepare');
+    for (const answers of ['n n n', 'n y n', 'y y y', 'y n y', 'y y n', 'y y y']) {
+      const words = await removeMember(site, 'etcd-2');
+      const output = await page.follow('docs/replace-member.md:add', words, answerPrompts(...answers.split(' ')));
+      assert.deepEqual(output.match(/deletion is cancelled/g)?.length, answers.match(/n/g)?.length);
+      await pause(RESTART_SECONDS * 1_000);
+      await etcd.etcdctl(VIA, ['put', 'answers', answers]);
+    }
+    await resumeUpdates(site);
+  },
+};
+
+export const five: Scenario = {
+  name: 'five',
+  summary: 'two of five members are replaced',
+  size: 5,
+  keeps: ['first'],
+  async run(site) {
+    const { etcd, page } = site;
+    const env = { ETCD_INITIAL_CLUSTER: etcd.formatInitialCluster(etcd.members) };
+    await install(etcd, { sidecar: true, env, set: { replicas: 5 } });
+    await crash(etcd, 'etcd-3');
+    await crash(etcd, 'etcd-4');
+
+    await page.follow('docs/replace-member.md:prepare');
+    const first = await removeMember(site, 'etcd-3');
+    const second = await removeMember(site, 'etcd-4');
+    await etcd.setInitialCluster(etcd.members.slice(0, 4));
+    await page.repeat('docs/replace-member.md:add', first);
+    await etcd.awaitHealthyVoters(4);
+    await etcd.setInitialCluster(etcd.members);
+    await page.repeat('docs/replace-member.md:add', second);
+    await resumeUpdates(site);
+  },
+};
+
+export const stray: Scenario = {
+  name: 'stray',
+  summary: 'a member that has bootstrapped its own cluster is replaced while etcd runs',
+  keeps: ['first'],
+  async run(site) {
+    const { etcd, page } = site;
+    await install(etcd);
+    await transferLeadership(etcd, VIA);
+    await page.follow('docs/repair.md:hold');
+    await etcd.setInitialCluster(['etcd-2']);
+    await etcd.breakGlass('pvc', 'data-etcd-2');
+    await etcd.breakGlass('pod', 'etcd-2');
+    await etcd.kubectl('delete', 'pvc', 'data-etcd-2', '--wait=false');
+    await etcd.kubectl('delete', 'pod', 'etcd-2');
+    await retry('etcd-2 takes a write', () => etcd.etcdctl('etcd-2', ['put', 'kept/stray', 'yes']));
+
+    await etcd.setInitialCluster(etcd.members);
+    await page.follow('docs/replace-member.md:prepare');
+    const words = await removeMember(site, 'etcd-2');
+    await etcd.breakGlass('pvc', 'data-etcd-2');
+    await etcd.breakGlass('pod', 'etcd-2');
+    await page.follow('docs/replace-member.md:add', words);
+    await resumeUpdates(site);
+  },
+};
+
+/** The test adds the member, as the start script of Bitnami's image would. */
+export const bitnami: Scenario = {
+  name: 'bitnami',
+  summary: "a Pending member is replaced with the steps for Bitnami's image, by a kubectl that asks before it deletes",
+  keeps: ['first'],
+  async run(site) {
+    const { etcd, page } = site;
+    const words = { VIA, POD: 'etcd-2', PVC: 'data-etcd-2' };
+    await install(etcd, { sidecar: true });
+    await enableAuthentication(etcd, 'secret', 'root.password');
+    etcd.etcdctlFlags.push('--user=root:secret');
+    await transferLeadership(etcd, VIA);
+    await loseVolume(etcd);
+
+    const login = { SECRET: 'etcd-login', KEY: String.raw`root\.password` };
+    page.addOptions('etcdctl', readBlock('docs/replace-member.md:login', login));
+    await page.follow('docs/replace-member.md:prepare');
+    const { metadata } = await etcd.readPod('etcd-2');
+    await page.follow('docs/replace-member.md:pending', words);
+    await waitUntil('etcd-2 is replaced', async () => (await etcd.readPod('etcd-2')).metadata?.uid !== metadata?.uid);
+    const { id, peerUrl } = findMemberRow(await page.follow('docs/replace-member.md:list', words), 'etcd-2');
+    page.addOptions('kubectl delete', '--interactive=false');
+    const output = await page.follow('docs/replace-member.md:bitnami', { ...words, ID: id }, answerPrompts());
+    assert.doesNotMatch(output, /Do you want to continue/);
+    await retry('etcd-2 is added', () => etcd.etcdctl(VIA, ['member', 'add', 'etcd-2', `--peer-urls=${peerUrl}`]));
+    await resumeUpdates(site);
+  },
+};

@@ -1,0 +1,44 @@
+// Steps of the pages that several scenarios take.
+import assert from 'node:assert/strict';
+import { readBlock } from '../../harness/docs/blocks.ts';
+import { findMemberRow } from '../driver/member-table.ts';
+import { kubectl } from '../driver/programs.ts';
+import type { RepairedEtcd } from './etcd.ts';
+import { checkKeys } from './keys.ts';
+import { awaitGuarded } from './protection.ts';
+import { retry } from './retry.ts';
+import type { Site } from './scenario.ts';
+
+/** The healthy member in whose pod the pages' etcdctl runs. */
+export const VIA = 'etcd-0';
+
+export async function transferLeadership(etcd: RepairedEtcd, pod: string): Promise<void> {
+  const handoff = ['etcd-guard', 'handoff', '--to', pod, '-n', etcd.namespace, '--yes'];
+  await retry(`${pod} leads`, () => kubectl('exec', '-n', 'etcd-guard', 'deploy/etcd-guard', '--', ...handoff));
+}
+
+/** Takes steps 3 and 4 of "Replace the member and its volume". Returns the words for step 5. */
+export async function removeMember({ page }: Site, pod: string): Promise<Readonly<Record<string, string>>> {
+  const { id, peerUrl } = findMemberRow(await page.repeat('docs/replace-member.md:list', { VIA }), pod);
+  await page.repeat('docs/replace-member.md:remove', { VIA, ID: id });
+  return { VIA, POD: pod, PVC: `data-${pod}`, URL: peerUrl };
+}
+
+export async function resumeUpdates({ etcd, page }: Site): Promise<void> {
+  await awaitGuarded(etcd);
+  await page.follow('docs/replace-member.md:resume');
+  await checkKeys(etcd, ['first']);
+}
+
+/** Follows "Delete the old data" in etcd-0, after a restore that has printed this output. */
+export async function deleteOldData({ page }: Site, restoreOutput: string, profile: string): Promise<void> {
+  const [suffix] = /\.before-[\d-]+/.exec(restoreOutput) ?? assert.fail('the restore has named no directory');
+  const deletion = readBlock('docs/repair.md:delete-old', { DIRECTORY: `var/lib/etcd/data${suffix}` });
+  const list = 'echo "has: $(cd /proc/1/root/var/lib/etcd && echo data*)"\n';
+  const shown = await page.typeInShell(
+    'docs/repair.md:debug',
+    { POD: 'etcd-0', PROFILE: profile },
+    list + deletion + list,
+  );
+  assert.deepEqual(shown.match(/has: data.*/g), [`has: data data${suffix}`, 'has: data']);
+}
