@@ -1,4 +1,4 @@
-import type { Caller, GuardForRules, Operation, Policy } from './situation.ts';
+import type { Caller, Operation, Policy } from './situation.ts';
 
 const GROUP_PREFIX = 'group:';
 
@@ -8,7 +8,7 @@ function matchesCaller(entry: string, { name, groups }: Caller): boolean {
 }
 
 /** True if every guard lists the caller in `policy.exempt`. */
-export function isExempt(caller: Caller, guards: readonly GuardForRules[]): boolean {
+export function isExempt(caller: Caller, guards: readonly { readonly policy: Pick<Policy, 'exempt'> }[]): boolean {
   return guards.every(({ policy: { exempt = [] } }) => exempt.some((entry) => matchesCaller(entry, caller)));
 }
 
@@ -19,6 +19,8 @@ export const STATEFUL_SET_CONTROLLER = `${KUBE_SYSTEM_ACCOUNT_PREFIX}statefulset
 /** The account of the taint controller, which deletes the pods of lost nodes. */
 export const NODE_CONTROLLER = `${KUBE_SYSTEM_ACCOUNT_PREFIX}node-controller`;
 
+const DEVICE_TAINT_CONTROLLER = `${KUBE_SYSTEM_ACCOUNT_PREFIX}device-taint-eviction-controller`;
+
 /** The account of the garbage collector, which deletes the objects whose owners are deleted. */
 export const GARBAGE_COLLECTOR = `${KUBE_SYSTEM_ACCOUNT_PREFIX}generic-garbage-collector`;
 
@@ -28,6 +30,11 @@ export const CONTROLLER_MANAGER = 'system:kube-controller-manager';
 /** True for the garbage collector, and for the account that it shares where controllers have none of their own. */
 export function mayBeGarbageCollector(caller: Caller | undefined): boolean {
   return caller?.name === GARBAGE_COLLECTOR || caller?.name === CONTROLLER_MANAGER;
+}
+
+/** True for the controllers of node and device taints, and for the account that they may share with all others. */
+export function mayBeTaintController({ name }: Caller): boolean {
+  return name === NODE_CONTROLLER || name === DEVICE_TAINT_CONTROLLER || name === CONTROLLER_MANAGER;
 }
 
 /** True if `policy.exempt` names the garbage collector, by either account or by one of their groups. */
@@ -54,8 +61,7 @@ export const CONTROLLERS: ReadonlySet<string> = new Set([
   // NoExecute node taints. This controller tries five times within 50 ms, then not again until taints or tolerations
   // change.
   NODE_CONTROLLER,
-  // Device taints.
-  `${KUBE_SYSTEM_ACCOUNT_PREFIX}device-taint-eviction-controller`,
+  DEVICE_TAINT_CONTROLLER,
   // Preemption by a pod of higher priority.
   'system:kube-scheduler',
   CONTROLLER_MANAGER,
@@ -75,9 +81,14 @@ const COLLECTORS: ReadonlySet<string> = new Set([
 
 const ALL_SERVICE_ACCOUNTS = `${GROUP_PREFIX}system:serviceaccounts`;
 
+/** True for those of Kubernetes' own controllers that delete pods or PVCs. */
+export function isKubernetesController({ name }: Caller): boolean {
+  return CONTROLLERS.has(name) || COLLECTORS.has(name);
+}
+
 /** True for a service account that does not belong to one of Kubernetes' controllers that delete pods. */
-export function isThirdPartyAccount({ name }: Caller): boolean {
-  return name.startsWith('system:serviceaccount:') && !CONTROLLERS.has(name) && !COLLECTORS.has(name);
+export function isThirdPartyAccount(caller: Caller): boolean {
+  return caller.name.startsWith('system:serviceaccount:') && !isKubernetesController(caller);
 }
 
 /** True if the policy gives this caller a hand-off instead of a denial. */

@@ -7,6 +7,8 @@ import type { KubernetesApi } from '../kubernetes/api/api.ts';
 import type { ResourceDiscovery } from '../kubernetes/api/discovery.ts';
 import type { ClusterReader } from '../kubernetes/guards/cluster-reader.ts';
 import type { RecordEvent, DecisionRecord } from '../webhook/admission/events.ts';
+import type { GuardFilter } from '../webhook/admission/deletion-queue.ts';
+import type { FlowControl } from '../webhook/admission/flow-control.ts';
 import type { Mode } from '../webhook/admission/mode.ts';
 import type { CheckOperator } from '../webhook/admission/operator-lookup.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
@@ -57,7 +59,8 @@ export interface AddOnContext extends Telemetry {
    * True if a cached EtcdGuard in the namespace lists this uid in `status.volumes`. Makes no
    * request, so it works while the API server is down.
    */
-  readonly isRecordedVolume: (namespace: string, uid: string) => boolean;
+  readonly isRecordedVolume: (namespace: string, uid: string, filter?: GuardFilter) => boolean;
+  readonly flowControl: FlowControl;
 }
 
 /** A started add-on. All fields are optional, since a disabled add-on does nothing. */
@@ -65,6 +68,8 @@ export interface RunningAddOn {
   /** The path of the add-on's webhook; `handle` serves it. */
   readonly path?: string;
   readonly handle?: ReviewHandler;
+  /** Set if `handle` takes its own seats from `flowControl`. Otherwise each of its reviews starts at once. */
+  readonly usesFlowControl?: true;
   /** The add-on's own webhook configuration, whose caBundle must trust the serving certificate. */
   readonly configurationRef?: WebhookConfigurationRef;
   /**

@@ -1,3 +1,4 @@
+import type { GuardFilter } from '../webhook/admission/deletion-queue.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
 import type { CheckOperator } from '../webhook/admission/operator-lookup.ts';
@@ -11,7 +12,7 @@ import type { CertificateStorage } from './serving-certificate.ts';
 export interface Backend {
   readonly source: GuardSource;
   /** True if an EtcdGuard in memory names the pod as a member. It may be out of date. */
-  readonly isKnownMember: (pod: TargetPod) => boolean;
+  readonly isKnownMember: (pod: TargetPod, filter?: GuardFilter) => boolean;
   /**
    * Checks whether a caller is the operator of the custom resource that owns a pod. Absent if guards come from files.
    */
@@ -19,7 +20,7 @@ export interface Backend {
   readonly recordEvent: RecordEvent;
   /** Absent if guards come from files. */
   readonly recordIncident?: RecordIncident;
-  /** Handlers other than `/validate`, by path. */
+  /** Handlers other than `/validate`, by path. Each takes its seats in the flow control itself. */
   readonly extraHandlers?: ReadonlyMap<string, ReviewHandler>;
   readonly status: StatusSource;
   /** Where the serving certificate can be stored. Absent if guards come from files. */

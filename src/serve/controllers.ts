@@ -11,11 +11,12 @@ import { Lease, type LeaseConfig } from '../kubernetes/api/lease.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';
 import { WarningThrottle } from '../telemetry/warnings.ts';
 import type { TrialIncident } from '../webhook/admission/trial-incident.ts';
+import type { GuardFilter } from '../webhook/admission/deletion-queue.ts';
 import type { CommandContext } from '../cli/context.ts';
 import type { AddOnContext, RunningAddOn } from './add-on.ts';
 
 interface ControllersContext
-  extends Omit<AddOnContext, 'mayWrite' | 'isRecordedVolume'>, Pick<CommandContext, 'environment'> {
+  extends Omit<AddOnContext, 'mayWrite' | 'isRecordedVolume' | 'flowControl'>, Pick<CommandContext, 'environment'> {
   /** The namespace of this pod and of the Lease, or null outside a pod. */
   readonly namespace: string | null;
   /** The add-ons that have been started. */
@@ -108,10 +109,10 @@ export function createControllers(context: ControllersContext) {
     recordIncident: (incident: TrialIncident) => trial.record(incident),
     mayWrite,
     /** True if a cached EtcdGuard in the namespace lists this uid in `status.volumes`. */
-    isRecordedVolume: (namespace: string, uid: string) =>
-      guards.listInNamespace(namespace).some(({ volumeUids }) => volumeUids.includes(uid)),
-    isKnownMember: ({ namespace, name }: NamespacedName) =>
-      guards.listInNamespace(namespace).some(({ podNames }) => podNames.includes(name)),
+    isRecordedVolume: (namespace: string, uid: string, filter: GuardFilter = () => true) =>
+      guards.listInNamespace(namespace).some((guard) => guard.volumeUids.includes(uid) && filter(guard)),
+    isKnownMember: ({ namespace, name }: NamespacedName, filter: GuardFilter = () => true) =>
+      guards.listInNamespace(namespace).some((guard) => guard.podNames.includes(name) && filter(guard)),
     listWatchedGuards: (namespace: string) => (guards.isFollowing ? guards.listInNamespace(namespace) : []),
     /** Returns all guards, whether or not this replica holds the Lease. */
     listGuards: () => guards.all,

@@ -1,6 +1,9 @@
 import { createTimeBudget } from '../webhook/admission/deadline.ts';
 import { createAdviceWebhook } from '../webhook/admission/advice-webhook.ts';
+import type { GuardFilter } from '../webhook/admission/deletion-queue.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
+import type { FlowControl } from '../webhook/admission/flow-control.ts';
+import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { RecordIncident } from '../webhook/admission/trial-incident.ts';
 import { connectOrThrow, NO_CONFIG_HINT } from '../cli/guards/from-kubernetes.ts';
 import { validateGuard } from '../kubernetes/guards/validate-guard.ts';
@@ -28,12 +31,13 @@ import { loadHooks } from '../cli/hooks.ts';
 import type { Backend } from './backend.ts';
 import type { Telemetry } from './telemetry.ts';
 import { createControllers } from './controllers.ts';
-import type { AddOn } from './add-on.ts';
+import type { AddOn, RunningAddOn } from './add-on.ts';
 
 interface KubernetesBackendContext extends Telemetry, Pick<CommandContext, 'environment'> {
   readonly config: ServeConfig;
   readonly addOns: readonly AddOn[];
   readonly isBusy: IsBusy;
+  readonly flowControl: FlowControl;
 }
 
 const EVENT_FLUSH_TIMEOUT_MS = 2_000;
@@ -68,7 +72,8 @@ export async function openKubernetesBackend(
   const recordEvent: RecordEvent = (newEvent) => events.recordEvent(newEvent);
   const recordIncident: RecordIncident = (incident) => controllers.recordIncident(incident);
   const mayWrite = (): boolean => controllers.mayWrite();
-  const isRecordedVolume = (namespace: string, uid: string): boolean => controllers.isRecordedVolume(namespace, uid);
+  const isRecordedVolume = (namespace: string, uid: string, filter?: GuardFilter): boolean =>
+    controllers.isRecordedVolume(namespace, uid, filter);
   const addOnContext = {
     ...context,
     mode: config.mode,
@@ -95,9 +100,7 @@ export async function openKubernetesBackend(
     source,
     isKnownMember: controllers.isKnownMember,
     checkOperator,
-    extraHandlers: new Map(
-      [...runningAddOns, adviceWebhook].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),
-    ),
+    extraHandlers: collectHandlers([...runningAddOns, adviceWebhook], context.flowControl),
     recordEvent,
     recordIncident,
     status,
@@ -115,6 +118,18 @@ export async function openKubernetesBackend(
       api.close();
     },
   };
+}
+
+function collectHandlers(addOns: readonly RunningAddOn[], flowControl: FlowControl): Map<string, ReviewHandler> {
+  const handlers = new Map<string, ReviewHandler>();
+  for (const { path, handle, usesFlowControl } of addOns) {
+    if (path === undefined || handle === undefined) continue;
+    handlers.set(
+      path,
+      usesFlowControl ? handle : (review, timing) => flowControl.runAtOnce(() => handle(review, timing)),
+    );
+  }
+  return handlers;
 }
 
 /** Creates the Event recorder. Its failures never block a review. */

@@ -159,10 +159,7 @@ function createWebhookServer(
     nowMs: () => Date.now(),
     monotonicMs: () => performance.now(),
   });
-  const handlers = new Map<string, ReviewHandler>([[PATHS.pods, handle]]);
-  for (const [path, handler] of extraHandlers ?? []) {
-    handlers.set(path, (review, timing) => flowControl.runAtOnce(() => handler(review, timing)));
-  }
+  const handlers = new Map<string, ReviewHandler>([[PATHS.pods, handle], ...(extraHandlers ?? [])]);
   // An invalid EtcdGuard is rejected in both modes, so that a trial leaves none behind.
   const applyMode = (path: string, handler: ReviewHandler): ReviewHandler =>
     mode === 'audit' && path !== PATHS.advice ? allowEverything(handler) : handler;

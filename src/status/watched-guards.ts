@@ -8,9 +8,10 @@ import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { KubernetesApi, KubernetesObject } from '../kubernetes/api/api.ts';
 import { Informer, type InformerEvents } from '../kubernetes/api/informer.ts';
 import { parseGuard, guardsIn, parseGuardStatus, type GuardStatus } from '../kubernetes/guards/guard-resource.ts';
+import type { KnownGuard } from '../webhook/admission/deletion-queue.ts';
 
 /** The part of an EtcdGuard that the informer caches. It is kept small because there may be thousands of EtcdGuards. */
-export interface CachedGuard extends NamespacedName, WatchedGuard {
+export interface CachedGuard extends NamespacedName, WatchedGuard, KnownGuard {
   readonly uid: string;
   readonly resourceVersion: string;
   readonly generation: number;
@@ -55,6 +56,8 @@ export function toCachedGuard(object: KubernetesObject): CachedGuard {
     selector,
     podNames: (guard?.status.members ?? []).flatMap(({ pod }) => pod ?? []),
     mayBeSuperseded: mayBeSuperseded({ object, guard }),
+    ...(guard?.spec.suspend === true && { suspended: true }),
+    policy: { exempt: guard?.spec.policy.exempt ?? [] },
     autoMade,
     hasSeenQuorumOrIsSuspended: hasSeenQuorumOrIsSuspended({ object }),
     setsDeletionProtection: getDeletionProtection(object) !== undefined,

@@ -325,8 +325,8 @@ export class Metrics implements EtcdRequestObserver {
     for (const operation of OPERATIONS) {
       requests.inc({ ...noGuardLabels, operation, decision: 'allow', reason: 'NotGuarded' }, 0);
       requests.inc({ ...noGuardLabels, operation, decision: 'error', reason: 'InternalError' }, 0);
+      requests.inc({ ...noGuardLabels, operation, decision: 'error', reason: 'Busy' }, 0);
     }
-    requests.inc({ ...noGuardLabels, operation: 'eviction', decision: 'error', reason: 'Busy' }, 0);
     requests.inc(BAD_REQUEST, 0);
   }
 

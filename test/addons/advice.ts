@@ -8,6 +8,7 @@ import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { openTraces } from '../../src/serve/traces.ts';
 import { createAdviceWebhook } from '../../src/webhook/admission/advice-webhook.ts';
+import { createIdleFlowControl } from '../fakes/flow-control.ts';
 
 /** Returns the warnings for a write of this object, with one add-on and these arguments of `serve`. */
 export async function getAdvice(
@@ -34,6 +35,7 @@ export async function getAdvice(
     traces: await openTraces({}, { version: 'test', log }),
     checkOperator: async ({ owner }) => ({ owner, kind: 'not-operator' }),
     recordEvent: () => undefined,
+    flowControl: createIdleFlowControl(),
     isRecordedVolume: () => false,
     webhookConfiguration: 'etcd-guard',
     mayWrite: () => false,

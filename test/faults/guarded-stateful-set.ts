@@ -6,6 +6,7 @@ import type { ReviewHandler } from '../../src/webhook/admission/review-handler.t
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import * as objects from '../fakes/kubernetes-objects.ts';
+import { NEVER_BUSY } from '../fakes/flow-control.ts';
 
 export const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 export const REVIEW_TIMEOUT_MS = 10_000;
@@ -14,6 +15,7 @@ const labels = { app: 'etcd' };
 export const ignore = () => undefined;
 /** What handlers and controllers need besides the API server and etcd. */
 export const CONTEXT = {
+  ...NEVER_BUSY,
   mode: 'enforce' as const,
   log: createLogger('error', { write: ignore }),
   recordEvent: ignore,

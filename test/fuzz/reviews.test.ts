@@ -9,6 +9,7 @@ import { FakeEtcd } from '../fakes/etcd.ts';
 import { loadedGuard, createSource } from '../fakes/guards.ts';
 import { junk, mutate, type Json } from './mutate.ts';
 import { countCases, FuzzError, assertThat, Random, report, getSeed, Tally } from './random.ts';
+import { NEVER_BUSY } from '../fakes/flow-control.ts';
 
 const CORPUS = join(import.meta.dirname, 'corpus/reviews');
 const FIXTURES = join(import.meta.dirname, '../fixtures/reviews');
@@ -74,6 +75,7 @@ function handler(): ReturnType<typeof createPodReviewHandler> {
     loadedGuard({ namespace: 'other', pods: two, policy: { leader: 'HandOff' } }),
   );
   return createPodReviewHandler({
+    ...NEVER_BUSY,
     guards: source,
     metrics: new Metrics('0'),
     log: createLogger('debug', { write: (line) => void JSON.parse(line) }),

@@ -309,6 +309,7 @@ describe('etcd-guard serve', () => {
         [requestSeries('eviction', 'allow', 'NotGuarded')]: 0,
         [requestSeries('delete', 'error', 'InternalError')]: 0,
         [requestSeries('eviction', 'error', 'InternalError')]: 0,
+        [requestSeries('delete', 'error', 'Busy')]: 0,
         [requestSeries('eviction', 'error', 'Busy')]: 0,
         [requestSeries('', 'error', 'BadRequest')]: 1,
         [request('delete', 'allow', 'Unverifiable')]: 0,

@@ -7,9 +7,10 @@ import { createControllers } from '../../src/serve/controllers.ts';
 import { openTraces } from '../../src/serve/traces.ts';
 import { createLogger, type Logger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
+import type { GuardFilter } from '../../src/webhook/admission/deletion-queue.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
-import { guardObject, webhookObject } from '../fakes/kubernetes-objects.ts';
+import { guardObject, recordClaims, statusWith, webhookObject } from '../fakes/kubernetes-objects.ts';
 
 afterEach(() => {
   vi.useRealTimers();
@@ -90,5 +91,20 @@ test('a busy replica takes the Lease and follows its watch, but postpones the st
   expect(api.at('EtcdGuard', 'etcd')).not.toHaveProperty('status.conditions');
   await vi.advanceTimersByTimeAsync(5_000);
   expect(api.at('EtcdGuard', 'etcd')).toHaveProperty('status.conditions');
+  await controllers.stop();
+});
+
+test('the cached EtcdGuard of a member or a PVC says whether it is suspended, and whom it exempts', async () => {
+  const status = { ...statusWith(['etcd-0']), volumes: recordClaims(['etcd-0']) };
+  const api = new FakeKubernetes(guardObject({ spec: { suspend: true, policy: { exempt: ['jane'] } }, status }));
+  const controllers = await buildControllers(api, createLogger('error', { write: () => undefined }), () => true);
+  controllers.start();
+  const lookUp = (filter?: GuardFilter): readonly boolean[] => [
+    controllers.isKnownMember({ namespace: 'default', name: 'etcd-0' }, filter),
+    controllers.isRecordedVolume('default', 'uid-of-data-etcd-0', filter),
+  ];
+  await expect.poll(() => lookUp()).toEqual([true, true]);
+  expect(lookUp(({ suspended, policy }) => suspended === true && policy.exempt?.[0] === 'jane')).toEqual([true, true]);
+  expect(lookUp(({ suspended }) => suspended !== true)).toEqual([false, false]);
   await controllers.stop();
 });

@@ -8,6 +8,7 @@ import { Metrics } from '../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { loadedGuard, createSource } from '../fakes/guards.ts';
 import { deadlineReview, deleteReview, evictionReview, imageReview } from '../harness/guard/guard-process.ts';
+import { NEVER_BUSY } from '../fakes/flow-control.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const DOCS = readFileSync(join(ROOT, 'docs/observability.md'), 'utf8');
@@ -82,6 +83,7 @@ describe('the documentation of the log', () => {
     ];
     for (const [review, guard = { pods: PODS }, mode = 'enforce'] of reviews) {
       const handle = createPodReviewHandler({
+        ...NEVER_BUSY,
         guards: createSource(new FakeEtcd(PODS), loadedGuard(guard)),
         mode,
         metrics: new Metrics('test'),

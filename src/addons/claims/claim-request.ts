@@ -1,6 +1,6 @@
 import { isDryRun, parseCaller } from '../../webhook/admission/request.ts';
 import type { Caller } from '../../decision/situation.ts';
-import { getBreakGlass } from '../../kubernetes/members/pod-facts.ts';
+import { getBreakGlass } from '../../decision/rules/break-glass.ts';
 import { parseClaim, parseDeleteOptions, type PersistentVolumeClaim } from '../../objects/kinds.ts';
 import { toCustomResourceOwner } from '../../kubernetes/members/custom-owner.ts';
 import { nonEmpty, toRecord, toText, toStringMap, type Json } from '../../text/json.ts';

@@ -10,7 +10,7 @@ export const metricDescriptions = {
     absent: 'Each series is absent until its first review, except for reason BreakGlass.',
     labels: {
       decision: DECISIONS,
-      reason: [...REASONS, 'DataInUse', 'DeletionProtected', 'InternalError'],
+      reason: [...REASONS, 'DataInUse', 'DeletionProtected', 'InternalError', 'Busy'],
       ...GUARD_LABELS,
     },
   },

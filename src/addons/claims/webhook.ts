@@ -1,6 +1,10 @@
 import { toSingleLine } from '../../text/sanitize.ts';
 import { EVENT_TYPES } from '../../webhook/admission/events.ts';
 import { createDeadline, withDeadline, type Deadline } from '../../webhook/admission/deadline.ts';
+import { buildBusyResponse, isLate, isTransientFailure, mayBeCausedByQueue } from '../../webhook/admission/busy.ts';
+import { mustQueueDeletion, type GuardFilter } from '../../webhook/admission/deletion-queue.ts';
+import { BusyError } from '../../webhook/admission/flow-control.ts';
+import type { ReviewTiming } from '../../webhook/admission/request.ts';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { OperatorLookup } from '../../webhook/admission/operator-lookup.ts';
 import { allowed, denied } from '../../webhook/admission/response.ts';
@@ -16,6 +20,7 @@ import { isLabelledAsEtcd } from '../../pods/signs.ts';
 import { wrapApiError } from '../../kubernetes/guards/kubernetes-source.ts';
 import type { AddOnContext } from '../../serve/add-on.ts';
 import {
+  reportBusy,
   reportVerdict,
   type ObjectVerdict,
   reportFailure,
@@ -33,13 +38,21 @@ import { ExpectedError, getSafeMessage } from '../../text/error.ts';
 /** Matches the names that a StatefulSet of etcd typically gives to its claims, such as `data-etcd-0`. */
 const ETCD_CLAIM_NAME = /\betcd\b.*-\d+$/;
 
+type ClaimContext = Pick<
+  AddOnContext,
+  | 'reader'
+  | 'checkOperator'
+  | 'recordEvent'
+  | 'recordIncident'
+  | 'metrics'
+  | 'log'
+  | 'isRecordedVolume'
+  | 'mode'
+  | 'flowControl'
+>;
+
 /** The add-on's entry point. Creates the webhook that reviews deletions of PersistentVolumeClaims. */
-export function serveKubernetes(
-  context: Pick<
-    AddOnContext,
-    'reader' | 'checkOperator' | 'recordEvent' | 'recordIncident' | 'metrics' | 'log' | 'isRecordedVolume' | 'mode'
-  >,
-) {
+export function serveKubernetes(context: ClaimContext) {
   const counter = context.metrics.add(metricDescriptions).claims;
   // The alert uses increase(), which would miss a series that starts at 1.
   context.metrics.onGuardAdded((guard) => counter.inc({ decision: 'allow', reason: 'BreakGlass', ...guard }, 0));
@@ -57,12 +70,15 @@ export function serveKubernetes(
     async evaluate({ reviewId, request, timing }) {
       // A claim that is already being deleted or has no volume has no data left to protect, so its pods are not read.
       if (request.terminating || request.hasNoVolume) return allowed(reviewId);
-      const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () => performance.now());
-      const verdict = await new ReviewLoop(buildClaimReview(request, context, deadline), deadline).run();
+      const verdict = await scheduleReview(request, timing, context);
       if (verdict === null) return allowed(reviewId);
       return reportVerdict(reviewId, toObjectRequest(request), verdict, reporter);
     },
     onError({ reviewId, request }, error, message) {
+      if (error instanceof BusyError) {
+        reportBusy(toObjectRequest(request), reporter, context.log);
+        return buildBusyResponse(reviewId, { ...request, operation: 'delete' }, context.mode);
+      }
       const denial = `PersistentVolumeClaim ${request.name} may hold data of etcd. ${message ?? INTERNAL_ERROR_MESSAGE}`;
       const warning = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${describeFailedReview(error)}`;
       // Deny only if the claim appears to be etcd's: a failure of etcd-guard must not block other workloads' claims.
@@ -75,7 +91,27 @@ export function serveKubernetes(
     },
     onMalformed: (error) => reporter.logFailure({ err: new ExpectedError(error) }),
   });
-  return { path: PATHS.claims, handle };
+  return { path: PATHS.claims, handle, usesFlowControl: true } as const;
+}
+
+function scheduleReview(request: ClaimRequest, timing: ReviewTiming, context: ClaimContext) {
+  const { flowControl, isRecordedVolume } = context;
+  const isRecorded = (filter: GuardFilter): boolean =>
+    isRecordedVolume(request.namespace, request.claimUid ?? '', filter);
+  return mustQueueDeletion(request, isRecorded, Date.now())
+    ? flowControl.runQueued('deletions', timing, (timingWithWait) => runReview(request, timingWithWait, context))
+    : flowControl.runAtOnce(() => runReview(request, timing, context));
+}
+
+async function runReview(request: ClaimRequest, timing: ReviewTiming, context: ClaimContext) {
+  const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () => performance.now());
+  try {
+    const verdict = await new ReviewLoop(buildClaimReview(request, context, deadline), deadline).run();
+    if (verdict !== null && isLate(timing, deadline) && mayBeCausedByQueue(verdict)) throw new BusyError();
+    return verdict;
+  } catch (error) {
+    throw isLate(timing, deadline) && isTransientFailure(error) ? new BusyError() : error;
+  }
 }
 
 /** Builds the review of one claim. Its result is null if the claim holds no data of a guarded etcd. */

@@ -5,6 +5,7 @@ import type {
   GuardSource,
   NewReservation,
 } from '../../webhook/admission/guard-source.ts';
+import type { GuardFilter } from '../../webhook/admission/deletion-queue.ts';
 import type { TargetPod } from '../../webhook/admission/request.ts';
 import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, Guard, PodFacts } from '../../decision/situation.ts';
@@ -98,8 +99,9 @@ export class FileSource implements GuardSource {
   }
 
   /** True if a guard lists the pod in its `addresses`. */
-  isMember({ namespace, name }: TargetPod): boolean {
-    return (this.#byNamespace.get(namespace) ?? []).some((guard) => selectsPod(guard, name, null));
+  isMember({ namespace, name }: TargetPod, filter: GuardFilter = () => true): boolean {
+    const inNamespace = this.#byNamespace.get(namespace) ?? [];
+    return inNamespace.some((fileGuard) => selectsPod(fileGuard, name, null) && filter(fileGuard.guard));
   }
 
   close(): void {

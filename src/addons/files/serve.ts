@@ -44,7 +44,7 @@ export async function serveFiles(files: readonly string[], context: Telemetry, i
   const tasks: { stop(): void }[] = [];
   return {
     source,
-    isKnownMember: (pod) => source.isMember(pod),
+    isKnownMember: (pod, filter) => source.isMember(pod, filter),
     status: buildStatusSource(source, healthByGuard),
     // There is no API server to store Events in. The log has the same information.
     recordEvent: () => undefined,

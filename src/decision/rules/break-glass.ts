@@ -22,6 +22,13 @@ export const rule: Rule = {
   outcome: () => allow('BreakGlass', { reserve: 'ifPossible' }),
 };
 
+/** Returns the break-glass annotations of a pod or a claim, or null if there are none. */
+export function getBreakGlass(annotations: Readonly<Record<string, string>>): BreakGlass | null {
+  const reason = annotations[BREAK_GLASS_ANNOTATION] ?? null;
+  const until = annotations[BREAK_GLASS_UNTIL_ANNOTATION] ?? null;
+  return reason === null && until === null ? null : { reason, until };
+}
+
 /** True if the break-glass annotations are present, valid and not expired. */
 export function isBreakGlassActive(breakGlass: BreakGlass | null, nowMs: number): boolean {
   return breakGlass !== null && findProblems(breakGlass, nowMs).length === 0;

@@ -1,6 +1,6 @@
 import { type PodSnapshot, isFinished } from '../../pods/pod.ts';
-import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../decision/rules/break-glass.ts';
-import type { BreakGlass, TargetFacts } from '../../decision/situation.ts';
+import { getBreakGlass } from '../../decision/rules/break-glass.ts';
+import type { TargetFacts } from '../../decision/situation.ts';
 import { toCustomResourceOwner } from './custom-owner.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import { getDataRetention, UNKNOWN_DATA_RETENTION } from './data-retention.ts';
@@ -44,13 +44,6 @@ export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): Tar
     // Without a spec, it is unknown whether the pod runs etcd.
     ...(pod.containers.length > 0 && !looksLikeMember(pod) && { noSignOfEtcd: true as const }),
   };
-}
-
-/** Returns the break-glass annotations of a pod or a claim, or null if there are none. */
-export function getBreakGlass(annotations: PodSnapshot['annotations']): BreakGlass | null {
-  const reason = annotations[BREAK_GLASS_ANNOTATION] ?? null;
-  const until = annotations[BREAK_GLASS_UNTIL_ANNOTATION] ?? null;
-  return reason === null && until === null ? null : { reason, until };
 }
 
 /** True if a Job owns the pod. Backup and defragmentation Jobs carry etcd's labels but are not members. */

@@ -3,7 +3,8 @@ import type { ReviewTiming } from './request.ts';
 
 /*
  * Bounds the work in progress, so that a replica that is short of CPU still answers in time (docs/dev/adr/0026). A
- * running review occupies a seat. Evictions wait for a free one, and all other reviews start at once.
+ * running review occupies a seat. Evictions, and deletions of etcd's pods and PVCs, wait for a free one. All other
+ * reviews start at once.
  */
 
 /** The seats of each queue. More would not raise the throughput, but would delay etcd's answers. */
@@ -14,19 +15,19 @@ const MAX_SEAT_IDLE_MS = 200;
 const DISPATCH_INTERVAL_MS = 25;
 
 /**
- * The share of the caller's timeout for which an eviction may wait in each queue. A member's review must have time left
- * to wait for a member in two rounds. That of another pod makes a single API call.
+ * The share of the caller's timeout for which a request may wait in each queue. A review that asks etcd must have time
+ * left to wait for a member in two rounds. The eviction of another pod makes a single API call.
  */
-const MAX_WAIT_SHARES = { members: 0.5, otherPods: 0.8 };
+const MAX_WAIT_SHARES = { deletions: 0.5, memberEvictions: 0.5, otherEvictions: 0.8 };
 
 export type QueueName = keyof typeof MAX_WAIT_SHARES;
 
-/** An eviction waited too long for its review. This says nothing about etcd. */
+/** A request waited too long for its review. This says nothing about etcd. */
 export class BusyError extends ExpectedError {
   override readonly name = 'BusyError';
 
   constructor() {
-    super('etcd-guard is busy, and had no time to review this eviction.');
+    super('etcd-guard had no time for this review');
   }
 }
 
@@ -38,7 +39,7 @@ export interface PendingConnections {
 }
 
 interface Seat {
-  /** Null for a review that never queues. It counts against the seats of both queues. */
+  /** Null for a review that never queues. */
   readonly queue: QueueName | null;
   readonly idleAtStartMs: number;
 }
@@ -69,14 +70,14 @@ export class FlowControl {
     return this.#waiters.size > 0 || this.#seats.size >= SEATS;
   }
 
-  /** Starts a review whose caller may not retry. */
+  /** Starts a review that must not wait. */
   runAtOnce<T>(review: () => T | Promise<T>): Promise<T> {
     return this.#run(null, review);
   }
 
   /**
-   * Starts the review of an eviction when a seat is free, or rejects with a BusyError if none is free in time. `review`
-   * gets the timing that includes the wait.
+   * Starts the review when a seat is free, or rejects with a BusyError if none is free in time. `review` gets the
+   * timing that includes the wait.
    */
   runQueued<T>(queue: QueueName, timing: ReviewTiming, review: (timing: ReviewTiming) => Promise<T>): Promise<T> {
     const isFirst = ![...this.#waiters].some((waiter) => waiter.queue === queue);
@@ -113,11 +114,14 @@ export class FlowControl {
   }
 
   #dispatch(): void {
-    // A member's review slows down the accepts. That of another pod is short, and frees a connection for the next one.
-    const seats = { members: this.#connections.hasBacklog ? 0 : SEATS, otherPods: SEATS };
+    // A review that asks etcd slows down the accepts. Any other is short, and frees a connection for the next one.
+    const etcdSeats = this.#connections.hasBacklog ? 0 : SEATS;
+    const seats = { deletions: etcdSeats, memberEvictions: etcdSeats, otherEvictions: SEATS };
+    const deletions = [...this.#waiters].filter(({ queue }) => queue === 'deletions');
+    const evictions = [...this.#waiters].filter(({ queue }) => queue !== 'deletions');
     const fullQueues = new Set<QueueName>();
     const nowMs = performance.now();
-    for (const waiter of this.#waiters) {
+    for (const waiter of [...deletions, ...evictions]) {
       if (nowMs >= waiter.untilMs) {
         this.#waiters.delete(waiter);
         waiter.reject(new BusyError());
@@ -131,11 +135,14 @@ export class FlowControl {
     this.#scheduleDispatch(DISPATCH_INTERVAL_MS);
   }
 
-  /** One review of each queue may always run, so that neither deletions nor new connections can stop a drain. */
+  /**
+   * Deletions, and reviews that never queue, count against the seats of every queue. One review of each queue may
+   * always run, so that neither those reviews nor new connections can stop it.
+   */
   #hasFreeSeat(queue: QueueName, seats: number): boolean {
     this.#freeIdleSeats();
-    const taken = [...this.#seats].filter((seat) => seat.queue === queue || seat.queue === null);
-    return taken.length < seats || taken.every((seat) => seat.queue === null);
+    const taken = [...this.#seats].filter((seat) => [queue, 'deletions', null].includes(seat.queue));
+    return taken.length < seats || !taken.some((seat) => seat.queue === queue);
   }
 
   #freeIdleSeats(): void {

@@ -1,6 +1,7 @@
 import { flattenDenial } from '../../text/denial.ts';
 import type { Json } from '../../text/json.ts';
 import type { Verdict } from '../../decision/verdict.ts';
+import type { Logger } from '../../telemetry/logger.ts';
 import { getGuardLabels, type AuditedKind } from '../../telemetry/metrics.ts';
 import {
   AUDITED_LOG_FIELDS,
@@ -88,6 +89,13 @@ export function reportFailure(request: ObjectRequest, error: unknown, reporter: 
   const failure = { decision: 'error', reason: 'InternalError', ...getGuardLabels(null) };
   if (!request.dryRun) reporter.counter.inc({ ...request.metricLabels, ...failure });
   if (audited) reportAuditedDenial(toAuditedDenial(request, { ...failure, message: denial, clusters: [] }), reporter);
+}
+
+/** Logs and counts a deletion that there was no time for. It gets no Event, whose write would add to the load. */
+export function reportBusy(request: ObjectRequest, { counter }: ObjectReporter, log: Logger): void {
+  log.warn(buildLogFields(request), 'too busy to review a deletion');
+  const labels = { ...request.metricLabels, decision: 'error', reason: 'Busy', ...getGuardLabels(null) };
+  if (!request.dryRun) counter.inc(labels);
 }
 
 function toAuditedDenial(

@@ -1,6 +1,7 @@
 import { flattenDenial } from '../../text/denial.ts';
 import { isEligibleForHandOff } from '../../decision/callers.ts';
 import type { Reason } from '../../decision/situation.ts';
+import { getBreakGlass } from '../../decision/rules/break-glass.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { AdmissionRecord, HandOffOutcome, Metrics } from '../../telemetry/metrics.ts';
 import { AUDITED_LOG_FIELDS, isAudited, reportAuditedDenial, type AuditedDenial } from './audit-mode.ts';
@@ -12,9 +13,10 @@ import {
   type RecordEvent,
   type DecisionRecord,
 } from './events.ts';
-import { createDeadline, OutOfTimeError } from './deadline.ts';
-import { BusyError, type FlowControl } from './flow-control.ts';
-import { GuardSourceError } from './guard-source.ts';
+import { buildBusyResponse, isLate, isTransientFailure } from './busy.ts';
+import { createDeadline } from './deadline.ts';
+import { mustQueueDeletion, type GuardFilter } from './deletion-queue.ts';
+import { BusyError, type FlowControl, type QueueName } from './flow-control.ts';
 import {
   formatDryRunNotice,
   allowed,
@@ -39,14 +41,12 @@ export interface PodHandlerContext extends PodReviewContext {
   readonly recordDecision?: (record: DecisionRecord) => void;
   /** A monotonic clock in milliseconds; the same one that `arrivedAtMs` was read from. */
   readonly monotonicMs: () => number;
-  /** If absent, every review starts at once. */
-  readonly flowControl?: FlowControl;
-  /** Guesses without any I/O whether the pod runs a member. This only chooses the queue of its eviction. */
-  readonly isKnownMember?: (pod: TargetPod) => boolean;
+  readonly flowControl: FlowControl;
+  /** Guesses without any I/O whether the pod runs a member. This only chooses a queue. */
+  readonly isKnownMember: (pod: TargetPod, filter?: GuardFilter) => boolean;
 }
 
 const INTERNAL_ERROR_DENIAL = 'etcd-guard failed to evaluate this request. Next: retry; its log has the cause.';
-const BUSY_WARNING = 'etcd-guard (audit mode) is busy, and did not review this eviction.';
 
 /** The reasons for allowing a request without having verified that etcd can spare the member. */
 const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Suspended', 'BreakGlass', 'ExemptCaller', 'Unverifiable']);
@@ -63,7 +63,7 @@ export function createPodReviewHandler(context: PodHandlerContext): ReviewHandle
     },
     onError: (review, error, message) =>
       error instanceof BusyError
-        ? turnAway(review, error, context)
+        ? turnAway(review, context)
         : failReview(review, error, message ?? INTERNAL_ERROR_DENIAL, context),
     onMalformed: () => context.metrics.recordBadRequest(),
   });
@@ -73,11 +73,19 @@ function scheduleReview(
   { request, timing }: ReceivedReview<GuardedRequest>,
   context: PodHandlerContext,
 ): Promise<ReviewResult> {
-  const { flowControl, isKnownMember } = context;
-  if (flowControl === undefined) return runReview(request, timing, context);
-  if (getApiOperation(request) !== 'Eviction') return flowControl.runAtOnce(() => runReview(request, timing, context));
-  const queue = isKnownMember?.(request) === true ? 'members' : 'otherPods';
+  const { flowControl } = context;
+  const queue = chooseQueue(request, context);
+  if (queue === null) return flowControl.runAtOnce(() => runReview(request, timing, context));
   return flowControl.runQueued(queue, timing, (timingWithWait) => runReview(request, timingWithWait, context));
+}
+
+/** Returns null for a review that must not wait, such as that of an update, which the restore depends on. */
+function chooseQueue(request: GuardedRequest, { isKnownMember, nowMs }: PodHandlerContext): QueueName | null {
+  const { pod, user } = request;
+  if (getApiOperation(request) === 'Eviction') return isKnownMember(request) ? 'memberEvictions' : 'otherEvictions';
+  if (request.operation !== 'delete' || pod === null) return null;
+  const deletion = { user, terminating: pod.terminating, breakGlass: getBreakGlass(pod.annotations) };
+  return mustQueueDeletion(deletion, (filter) => isKnownMember(request, filter), nowMs()) ? 'deletions' : null;
 }
 
 async function runReview(
@@ -89,26 +97,20 @@ async function runReview(
   try {
     return await reviewPodRequest(request, { ...context, wasQueued }, deadline);
   } catch (error) {
-    throw wasQueued && deadline.isNear && isTransientFailure(error) ? new BusyError() : error;
+    throw isLate({ wasQueued }, deadline) && isTransientFailure(error) ? new BusyError() : error;
   }
 }
 
-/** Answers an eviction that there was no time for. It gets no Event, whose write would add to the load. */
-function turnAway(
-  review: ReceivedReview<GuardedRequest>,
-  error: BusyError,
-  context: PodHandlerContext,
-): ReviewResponse {
+/** Answers a request that there was no time for. It gets no Event, whose write would add to the load. */
+function turnAway(review: ReceivedReview<GuardedRequest>, context: PodHandlerContext): ReviewResponse {
   const { reviewId, request } = review;
-  const reason = 'Busy';
-  recordMetrics(review, { guard: null, decision: 'error', reason }, context);
-  reportSafely(context, () => context.log.warn(getLogFields(request), 'too busy to review an eviction'));
-  const message = `${error.message} Next: retry, as kubectl drain does by itself.`;
-  // Released commands would take any other answer to a dry run for a verdict.
-  if (request.dryRun) return errored(reviewId, message);
-  if (context.mode === 'audit')
-    return allowed(reviewId, { warnings: [BUSY_WARNING], audit: { decision: 'allow', reason } });
-  return denied(reviewId, { operation: 'eviction', message, reason, audit: { decision: 'deny', reason } });
+  const { log, mode } = context;
+  recordMetrics(review, { guard: null, decision: 'error', reason: 'Busy' }, context);
+  reportSafely(context, () => {
+    if (request.operation === 'delete') log.warn(getLogFields(request), 'too busy to review a deletion');
+    else log.warn(getLogFields(request), 'too busy to review an eviction');
+  });
+  return buildBusyResponse(reviewId, request, mode);
 }
 
 function finishReview(
@@ -147,10 +149,6 @@ function failReview(
   if (request.operation === 'eviction' && !request.dryRun && isTransientFailure(error))
     return denied(reviewId, { operation: 'eviction', message, reason: failure.reason });
   return withRetry(errored(reviewId, message), request.retryAfterSeconds);
-}
-
-function isTransientFailure(error: unknown): boolean {
-  return error instanceof OutOfTimeError || (error instanceof GuardSourceError && error.isTransient);
 }
 
 function buildVerdictResponse(reviewId: ReviewId, request: GuardedRequest, result: ReviewResult): ReviewResponse {

@@ -12,7 +12,7 @@ export interface ReviewTiming {
   readonly timeoutMs: number;
   readonly arrivedAtMs: number;
   /** Set if the review had to wait for others before it could start. */
-  readonly wasQueued?: true;
+  readonly wasQueued?: true | undefined;
 }
 
 /** The fields that all AdmissionReviews have, whatever their resource. */

@@ -77,9 +77,14 @@ export function denied(reviewId: ReviewId, denial: Denial): ReviewResponse {
 
 /** Makes client-go repeat a denied request after this time, up to ten times. It does so for 429, but never for 403. */
 export function withRetry(review: ReviewResponse, retryAfterSeconds?: number): ReviewResponse {
+  return retryAfterSeconds === undefined ? review : toTooManyRequests(review, retryAfterSeconds);
+}
+
+/** Gives a denial the code 429. Without `retryAfterSeconds`, client-go returns it to its caller at once. */
+export function toTooManyRequests(review: ReviewResponse, retryAfterSeconds?: number): ReviewResponse {
   const { status } = review.response;
-  if (status === undefined || retryAfterSeconds === undefined) return review;
-  const details = { causes: [], ...status.details, retryAfterSeconds };
+  if (status === undefined) return review;
+  const details = { causes: [], ...status.details, ...(retryAfterSeconds !== undefined && { retryAfterSeconds }) };
   const retried = { ...status, reason: STATUS_REASONS[429], code: 429 as const, details };
   return { ...review, response: { ...review.response, status: retried } };
 }

@@ -5,6 +5,7 @@ import type { DataRetention, Evidence, Guard, HandOffState, Obstacle, Situation 
 import type { HandOffStep, Verdict } from '../../decision/verdict.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { assumeTransfer } from './assumed-transfer.ts';
+import { isLate, mayBeCausedByQueue } from './busy.ts';
 import { withDeadline, type Deadline } from './deadline.ts';
 import { hasLostVoters } from './expected-voters.ts';
 import { BusyError } from './flow-control.ts';
@@ -53,7 +54,7 @@ export interface PodReviewContext {
   /** The default is `enforce`. */
   readonly mode?: Mode;
   /** True if part of the review's time was spent in a queue. */
-  readonly wasQueued?: boolean | undefined;
+  readonly wasQueued?: true | undefined;
 }
 
 /**
@@ -174,7 +175,7 @@ class PodReview implements PodReviewKind {
     if (decision.kind === 'handOff') {
       return { kind: 'custom', run: (cluster) => this.#handOff(decision, cluster, situation) };
     }
-    if (this.#mayBeCausedByQueue(decision)) throw new BusyError();
+    if (this.#isBusy(decision)) throw new BusyError();
     const result = this.#buildResult(decision, situation, snapshot);
     if (decision.kind === 'deny') return { kind: 'conclude', result };
     const situationWithRequest = { ...situation, request: this.#request };
@@ -210,13 +211,10 @@ class PodReview implements PodReviewKind {
     return isAnotherPodStopped && countAllowedDisruptions(view) === 0;
   }
 
-  /**
-   * True if the verdict may only reflect the time lost in the queue. That must neither be blamed on etcd, nor allow the
-   * eviction under `unknown: Allow`. A denial after a leadership transfer stands, because it reports that transfer.
-   */
-  #mayBeCausedByQueue({ kind, reason }: Verdict): boolean {
-    if (this.#context.wasQueued !== true || !this.#deadline.isNear) return false;
-    return kind === 'allow' ? reason === 'Unverifiable' : this.#transfer.state.kind === 'not-attempted';
+  /** A denial after a leadership transfer stands, because it reports that transfer. */
+  #isBusy(verdict: Verdict): boolean {
+    if (verdict.kind === 'deny' && this.#transfer.state.kind !== 'not-attempted') return false;
+    return isLate(this.#context, this.#deadline) && mayBeCausedByQueue(verdict);
   }
 
   async #handOff(step: HandOffStep, cluster: GuardedCluster, situation: Situation): Promise<Situation | 'reread'> {

@@ -1,10 +1,12 @@
 import { beforeEach, describe } from 'vitest';
 import { serveKubernetes } from '../../../src/addons/claims/webhook.ts';
 import { reset, testNeededObject, type Webhook } from '../../kubernetes/members/operator-reviews.ts';
+import { NEVER_BUSY } from '../../fakes/flow-control.ts';
 
 const CLAIMS: Webhook = {
   kind: 'PersistentVolumeClaim',
-  create: (context) => serveKubernetes({ ...context, mode: 'enforce', isRecordedVolume: () => false }).handle,
+  create: (context) =>
+    serveKubernetes({ ...context, ...NEVER_BUSY, mode: 'enforce', isRecordedVolume: () => false }).handle,
 };
 
 beforeEach(reset);

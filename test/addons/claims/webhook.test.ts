@@ -18,6 +18,7 @@ import {
   secretObject,
 } from '../../fakes/kubernetes-objects.ts';
 import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
+import { createIdleFlowControl } from '../../fakes/flow-control.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
@@ -82,6 +83,7 @@ async function answerTo(
     mode: 'enforce',
     reader: by,
     checkOperator: () => Promise.reject(new Error('no custom resource owns these claims')),
+    flowControl: createIdleFlowControl(),
     isRecordedVolume: (_namespace, uid) => watchedVolumes.includes(uid),
     metrics: new Metrics('test'),
     recordEvent: (one) => void recordedEvents.push(one),

@@ -11,11 +11,13 @@ import {
   testNeededObject,
   type Webhook,
 } from './operator-reviews.ts';
+import { NEVER_BUSY } from '../../fakes/flow-control.ts';
 
 const PODS: Webhook = {
   kind: 'Pod',
   create: (context) =>
     createPodReviewHandler({
+      ...NEVER_BUSY,
       ...context,
       guards: new KubernetesSource(context.reader),
       nowMs: Date.now,

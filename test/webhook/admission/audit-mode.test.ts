@@ -19,6 +19,7 @@ import { FakeEtcd } from '../../fakes/etcd.ts';
 import { createSource, loadedGuard } from '../../fakes/guards.ts';
 import { deleteReview, evictionReview } from '../../harness/guard/guard-process.ts';
 import { PROMISE } from '../../harness/guard/promises.ts';
+import { NEVER_BUSY } from '../../fakes/flow-control.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const UNREADABLE: GuardSource = {
@@ -33,6 +34,7 @@ function createWebhook(mode: Mode, options: { readonly policy?: Partial<Policy>;
   const events: NewEvent[] = [];
   const lines: unknown[] = [];
   const enforcing = createPodReviewHandler({
+    ...NEVER_BUSY,
     mode,
     guards: options.guards ?? source,
     metrics,

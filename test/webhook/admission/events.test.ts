@@ -14,6 +14,7 @@ import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, createSource } from '../../fakes/guards.ts';
 import { deletion } from '../../fakes/requests.ts';
 import { deleteReview, evictionReview, imageReview, type DeletionOptions } from '../../harness/guard/guard-process.ts';
+import { NEVER_BUSY } from '../../fakes/flow-control.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const POD = { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: 'uid-etcd-0' };
@@ -44,6 +45,7 @@ async function reviewWithEvents(
 
 function handler(source: GuardSource, recordEvent: (one: NewEvent) => void) {
   return createPodReviewHandler({
+    ...NEVER_BUSY,
     guards: source,
     metrics: new Metrics('test'),
     log: createLogger('error', { write: () => undefined }),

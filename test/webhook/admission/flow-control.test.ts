@@ -11,7 +11,7 @@ function createScene(getIdleMs = () => 0) {
   const started: number[] = [];
   const errors: unknown[] = [];
   let sent = 0;
-  function evict(count: number, reviewMs: number, queue: QueueName = 'members'): void {
+  function send(count: number, reviewMs: number, queue: QueueName = 'memberEvictions'): void {
     for (const end = sent + count; sent < end; sent += 1) {
       const index = sent;
       const review = (): Promise<void> => {
@@ -22,12 +22,12 @@ function createScene(getIdleMs = () => 0) {
       flowControl.runQueued(queue, timing, review).catch((error: unknown) => errors.push(error));
     }
   }
-  return { clock, connections, flowControl, started, errors, evict };
+  return { clock, connections, flowControl, started, errors, send };
 }
 
 test('evictions start in their order as seats become free', async () => {
-  const { clock, flowControl, started, evict } = createScene();
-  evict(3 * SEATS, 1_000);
+  const { clock, flowControl, started, send } = createScene();
+  send(3 * SEATS, 1_000);
   await clock.advance(1_500);
   expect(started).toEqual(Array.from({ length: 2 * SEATS }, (_, index) => index));
   expect(flowControl.isBusy).toBe(true);
@@ -37,9 +37,9 @@ test('evictions start in their order as seats become free', async () => {
 });
 
 test('a single eviction starts without delay, even on a new connection', () => {
-  const { connections, flowControl, started, evict } = createScene();
+  const { connections, flowControl, started, send } = createScene();
   connections.hasBacklog = true;
-  evict(1, 100);
+  send(1, 100);
   expect([started, flowControl.isBusy]).toEqual([[0], false]);
 });
 
@@ -50,26 +50,26 @@ test('a review that fails frees its seat', async () => {
 });
 
 test('an ordinary full node gets no 429 from a replica that needs seven seconds for it', async () => {
-  const { clock, started, errors, evict } = createScene();
-  evict(109, (7_000 * SEATS) / 109, 'otherPods');
-  evict(1, 1_000);
+  const { clock, started, errors, send } = createScene();
+  send(109, (7_000 * SEATS) / 109, 'otherEvictions');
+  send(1, 1_000);
   await clock.advance(9_000);
   expect([started.length, errors]).toEqual([110, []]);
 });
 
-test('deletions take the seats of all evictions but one', async () => {
-  const { clock, flowControl, started, evict } = createScene();
+test('reviews that never queue take the seats of all evictions but one', async () => {
+  const { clock, flowControl, started, send } = createScene();
   for (let count = 0; count < SEATS; count += 1) void flowControl.runAtOnce(() => sleep(1_000));
-  evict(SEATS, 2_000);
+  send(SEATS, 2_000);
   await clock.advance(900);
   expect(started).toHaveLength(1);
   await clock.advance(200);
   expect(started).toHaveLength(SEATS);
 });
 
-test('while connections wait to be accepted, queued evictions of members run one at a time', async () => {
-  const { clock, connections, started, evict } = createScene();
-  evict(2 * SEATS, 1_000);
+test.each(['memberEvictions', 'deletions'] as const)('while connections wait, %s run one at a time', async (queue) => {
+  const { clock, connections, started, send } = createScene();
+  send(2 * SEATS, 1_000, queue);
   connections.hasBacklog = true;
   await clock.advance(1_500);
   expect(started).toHaveLength(SEATS + 1);
@@ -79,17 +79,52 @@ test('while connections wait to be accepted, queued evictions of members run one
 });
 
 test('the time in the listen queue counts towards the wait', async () => {
-  const { clock, connections, errors, evict } = createScene();
-  evict(SEATS + 1, 9_000);
+  const { clock, connections, errors, send } = createScene();
+  send(SEATS + 1, 9_000);
   connections.waitMs = 4_000;
-  evict(1, 9_000);
+  send(1, 9_000);
   await clock.advance(1_500);
   expect(errors).toEqual([new BusyError()]);
 });
 
 test('reviews that only wait for a cluster that hangs give up their seats', async () => {
-  const { clock, flowControl, started, evict } = createScene(() => performance.now());
-  evict(3 * SEATS, 2_000);
+  const { clock, flowControl, started, send } = createScene(() => performance.now());
+  send(3 * SEATS, 2_000);
   await clock.advance(1_000);
   expect([started.length, flowControl.isBusy]).toEqual([3 * SEATS, false]);
+});
+
+test('a single deletion starts at once, although evictions occupy all seats and connections wait', () => {
+  const { connections, started, send } = createScene();
+  send(3 * SEATS, 1_000);
+  connections.hasBacklog = true;
+  send(1, 1_000, 'deletions');
+  expect(started.at(-1)).toBe(3 * SEATS);
+});
+
+test('free seats go to deletions before evictions that have waited longer', async () => {
+  const { clock, started, send } = createScene();
+  send(SEATS, 1_000, 'deletions');
+  send(1, 9_000);
+  send(SEATS, 1_000);
+  send(SEATS, 1_000, 'deletions');
+  await clock.advance(1_500);
+  expect(started.slice(SEATS + 1)).toEqual(Array.from({ length: SEATS }, (_, index) => 2 * SEATS + 1 + index));
+});
+
+test.each(['memberEvictions', 'otherEvictions'] as const)('%s finish beside a stream of deletions', async (queue) => {
+  const { clock, started, send } = createScene();
+  send(20 * SEATS, 500, 'deletions');
+  send(4, 1_000, queue);
+  await clock.advance(4_000);
+  expect(started.filter((index) => index >= 20 * SEATS)).toHaveLength(4);
+});
+
+test('a deletion waits for half of its timeout', async () => {
+  const { clock, errors, send } = createScene();
+  send(SEATS + 1, 9_000, 'deletions');
+  await clock.advance(4_900);
+  expect(errors).toEqual([]);
+  await clock.advance(200);
+  expect(errors).toEqual([new BusyError()]);
 });

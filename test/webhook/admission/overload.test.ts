@@ -2,9 +2,10 @@ import { describe, expect, test } from 'vitest';
 import type { Policy } from '../../../src/decision/situation.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
+import { toRecord } from '../../../src/text/json.ts';
 import { allowEverything, parseAuditWarning } from '../../../src/webhook/admission/audit-mode.ts';
 import { sleep } from '../../../src/webhook/admission/deadline.ts';
-import { FlowControl, SEATS } from '../../../src/webhook/admission/flow-control.ts';
+import { FlowControl, SEATS, type QueueName } from '../../../src/webhook/admission/flow-control.ts';
 import type { Mode } from '../../../src/webhook/admission/mode.ts';
 import { createPodReviewHandler } from '../../../src/webhook/admission/pod-handler.ts';
 import { isReviewResponse } from '../../../src/webhook/admission/response.ts';
@@ -14,20 +15,25 @@ import { createSource, loadedGuard } from '../../fakes/guards.ts';
 import { deadlineReview, deleteReview, evictionReview, imageReview } from '../../harness/guard/guard-process.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
+const KUBE_SYSTEM = 'system:serviceaccount:kube-system:';
+const BREAK_GLASS = { 'etcd-guard.io/break-glass': 'a repair' };
 const TIMEOUT_MS = 10_000;
 const BUSY = { allowed: false, status: { code: 429, message: expect.stringMatching(/is busy.*\nReason: Busy$/s) } };
 
 interface Scene {
-  /** How long other evictions of members occupy all seats. */
+  /** The queue whose seats are all taken, and for how long. */
+  readonly queue?: QueueName;
   readonly busyMs?: number;
   /** How long a read from Kubernetes takes. */
   readonly readMs?: number;
   readonly mode?: Mode;
   readonly policy?: Partial<Policy>;
+  readonly suspended?: true;
 }
 
 /** Creates the pod webhook of a replica that is never idle. */
-function createBusyReplica({ busyMs = 60_000, readMs = 0, mode = 'enforce', policy = {} }: Scene = {}) {
+function createBusyReplica(scene: Scene = {}) {
+  const { queue = 'memberEvictions', busyMs = 60_000, readMs = 0, mode = 'enforce', policy = {}, suspended } = scene;
   const clock = useFakeTimersInTest();
   const etcd = new FakeEtcd(PODS);
   const source = createSource(etcd, loadedGuard({ pods: PODS, policy }));
@@ -35,11 +41,12 @@ function createBusyReplica({ busyMs = 60_000, readMs = 0, mode = 'enforce', poli
   const reports: unknown[] = [];
   const flowControl = new FlowControl({ hasBacklog: false, waitMs: 0 }, () => 0);
   const timing = { timeoutMs: TIMEOUT_MS, arrivedAtMs: performance.now() };
-  for (let seat = 0; seat < SEATS; seat += 1) void flowControl.runQueued('members', timing, () => sleep(busyMs));
+  for (let seat = 0; seat < SEATS; seat += 1) void flowControl.runQueued(queue, timing, () => sleep(busyMs));
   const handle = createPodReviewHandler({
     guards: { read: (pod) => sleep(readMs).then(() => source.read(pod)) },
     flowControl,
-    isKnownMember: ({ name }) => PODS.includes(name),
+    isKnownMember: ({ name }, filter = () => true) =>
+      PODS.includes(name) && filter({ policy, ...(suspended && { suspended }) }),
     mode,
     metrics,
     log: createLogger('error', { write: () => undefined }),
@@ -95,6 +102,8 @@ describe("an eviction that can't start in time", () => {
   test('gets a 500 in a dry run', async () => {
     const response = await createBusyReplica().review(evictionReview('etcd-0', { dryRun: true }));
     expect(response?.status).toMatchObject({ code: 500, message: expect.stringMatching(/busy.*InternalError$/s) });
+    // After a 500, a drain does not retry.
+    expect(response?.status?.message).not.toContain('by itself');
   });
 
   test("gets the warning for an InternalError in audit mode's dry run", async () => {
@@ -158,5 +167,109 @@ describe('an eviction that starts after a long wait', () => {
 
   test('is Busy if the remaining time is too short for its first read', async () => {
     expect(await createBusyReplica({ busyMs, readMs: 6_000 }).review(evictionReview('etcd-1'))).toMatchObject(BUSY);
+  });
+});
+
+describe("a deletion of a member's pod that can't start in time", () => {
+  const queue = 'deletions';
+
+  test.each(['Deny', 'Allow'] as const)('gets a 429 that client-go retries, with unknown: %s', async (unknown) => {
+    const replica = createBusyReplica({ queue, policy: { unknown } });
+    const response = await replica.review(deleteReview('etcd-1'));
+    expect(response).toMatchObject(BUSY);
+    expect(response?.status?.message).toContain('this deletion');
+    expect(response?.status?.message).not.toMatch(/eviction|drain/);
+    expect(response?.status?.details).toEqual({ causes: [{ reason: 'Busy' }], retryAfterSeconds: 5 });
+    expect([replica.etcd.calls, replica.listReservations(), replica.reports]).toEqual([[], [], []]);
+    expect(await replica.listCounted()).toEqual([expect.stringMatching(/operation="delete".*reason="Busy".* 1$/)]);
+  });
+
+  test.each([
+    [`${KUBE_SYSTEM}statefulset-controller`, undefined],
+    [`${KUBE_SYSTEM}generic-garbage-collector`, undefined],
+    [`${KUBE_SYSTEM}namespace-controller`, undefined],
+    [`${KUBE_SYSTEM}pod-garbage-collector`, undefined],
+    ['system:kube-scheduler', undefined],
+    [`${KUBE_SYSTEM}cluster-autoscaler`, 5],
+  ])('gives %s a retryAfterSeconds of %s', async (user, seconds) => {
+    const response = await createBusyReplica({ queue }).review(deleteReview('etcd-1', { user }));
+    expect(response).toMatchObject(BUSY);
+    expect(toRecord(response?.status?.details)['retryAfterSeconds']).toBe(seconds);
+  });
+
+  test('gets a 500 without a retry in a dry run', async () => {
+    const response = await createBusyReplica({ queue }).review(deleteReview('etcd-1', { dryRun: true }));
+    expect(response?.status).toMatchObject({ code: 500, message: expect.stringContaining('this deletion') });
+    expect(response?.status?.details).toEqual({ causes: [{ reason: 'InternalError' }] });
+  });
+
+  test('is allowed in audit mode, with a warning that is not that of a denial', async () => {
+    const response = await createBusyReplica({ queue, mode: 'audit' }).review(deleteReview('etcd-0'));
+    expect(response).toMatchObject({ allowed: true, warnings: [expect.stringContaining('not review this deletion')] });
+    expect(response?.auditAnnotations).toEqual({ decision: 'allow', reason: 'Busy' });
+  });
+
+  test('is still Busy if its break-glass has expired', async () => {
+    const annotations = { ...BREAK_GLASS, 'etcd-guard.io/break-glass-until': '2000-01-01T00:00:00Z' };
+    const review = deleteReview('etcd-1', { metadata: { annotations } });
+    expect(await createBusyReplica({ queue }).review(review)).toMatchObject(BUSY);
+  });
+});
+
+describe('while deletions occupy all seats', () => {
+  const terminating = { metadata: { deletionTimestamp: '2000-01-01T00:00:00Z' } };
+
+  test.each<readonly [string, unknown, Scene?]>([
+    ['the deletion of a terminating pod', deleteReview('etcd-1', terminating)],
+    ['a deletion with break-glass', deleteReview('etcd-0', { metadata: { annotations: BREAK_GLASS } })],
+    ['the deletion of a pod that is not etcd', deleteReview('shop-0')],
+    ['a deletion by an exempt user', deleteReview('etcd-0'), { policy: { exempt: ['alice'] } }],
+    ['a deletion by an exempt group', deleteReview('etcd-0'), { policy: { exempt: ['group:system:authenticated'] } }],
+    ['a deletion under a suspended EtcdGuard', deleteReview('etcd-1'), { suspended: true }],
+    ['a deletion for a node taint', deleteReview('etcd-1', { user: `${KUBE_SYSTEM}node-controller` })],
+    [
+      'a deletion for a device taint',
+      deleteReview('etcd-1', { user: `${KUBE_SYSTEM}device-taint-eviction-controller` }),
+    ],
+    [
+      "a deletion by the controllers' shared account",
+      deleteReview('etcd-1', { user: 'system:kube-controller-manager' }),
+    ],
+    ['a change of the image', imageReview('etcd-1')],
+    ['a change of the deadline', deadlineReview('etcd-1')],
+    ["a member's eviction", evictionReview('etcd-1')],
+    ["another pod's eviction", evictionReview('shop-0')],
+  ])('%s does not wait', async (_what, review, scene) => {
+    expect(await createBusyReplica({ ...scene, queue: 'deletions' }).review(review)).toMatchObject({ allowed: true });
+  });
+
+  test('an outdated cache chooses the queue, but not the verdict', async () => {
+    const replica = createBusyReplica({ queue: 'deletions', suspended: true });
+    expect((await replica.review(deleteReview('etcd-0')))?.status?.message).toMatch(/LeaderProtected$/);
+  });
+});
+
+describe('a deletion that starts after a long wait', () => {
+  const scene = { queue: 'deletions', busyMs: 3_900 } as const;
+
+  test('gets its usual denial, which is final', async () => {
+    const response = await createBusyReplica(scene).review(deleteReview('etcd-0'));
+    expect(response?.status).toMatchObject({ code: 403, details: { causes: [{ reason: 'LeaderProtected' }] } });
+  });
+
+  test('is finished, and reserves its member', async () => {
+    const replica = createBusyReplica({ ...scene, readMs: 4_000 });
+    expect(await replica.review(deleteReview('etcd-1'))).toMatchObject({ allowed: true });
+    expect(replica.listReservations()).toHaveLength(1);
+  });
+
+  test.each(['Deny', 'Allow'] as const)('is Busy if etcd has no time to answer, with unknown: %s', async (unknown) => {
+    const replica = createBusyReplica({ ...scene, readMs: 4_000, policy: { unknown } });
+    for (const member of replica.etcd.members) member.reach = 'hangs';
+    expect(await replica.review(deleteReview('etcd-1'))).toMatchObject(BUSY);
+  });
+
+  test('is Busy if the remaining time is too short for its first read', async () => {
+    expect(await createBusyReplica({ ...scene, readMs: 6_000 }).review(deleteReview('etcd-1'))).toMatchObject(BUSY);
   });
 });

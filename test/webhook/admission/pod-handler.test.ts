@@ -13,6 +13,7 @@ import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { claimingSpec, claimObject, guardObject, nodeObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { loadedGuard, createSource } from '../../fakes/guards.ts';
 import { deleteReview, evictionReview } from '../../harness/guard/guard-process.ts';
+import { NEVER_BUSY } from '../../fakes/flow-control.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const files = createSource(new FakeEtcd(PODS), loadedGuard({ pods: PODS }));
@@ -34,6 +35,7 @@ function createTiming(): ReviewTiming {
 function createHandler(guards: GuardSource, ports: Partial<PodHandlerContext> = {}) {
   const metrics = new Metrics('test');
   const handle = createPodReviewHandler({
+    ...NEVER_BUSY,
     guards,
     metrics,
     log: createLogger('error', { write: () => undefined }),
