@@ -7,6 +7,8 @@ import {
   simulateDrain,
 } from '../../status/drain.ts';
 import type { DryRunResult } from '../../status/dry-run.ts';
+import { Semaphore } from '../../concurrency/semaphore.ts';
+import { SEATS } from '../../webhook/admission/flow-control.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { toSingleLine, stripControlCharacters } from '../../text/sanitize.ts';
 import { defineCommand } from '../command.ts';
@@ -127,18 +129,22 @@ interface CheckedNode {
 
 type DrainContext = Pick<DryRunRequest, 'guards' | 'via' | 'printNote'>;
 
+/** How many dry runs are in flight at once. A replica has as many seats, and would let further ones wait. */
+const MAX_DRY_RUNS = SEATS;
+
 /** Checks the eviction of each etcd pod on the node; see `simulateDrain`. */
 export async function checkNode(
   node: string,
   { pods: etcdPods, hasMemberWithoutPod }: NodeContents,
   context: DrainContext,
 ): Promise<CheckedNode> {
+  const dryRuns = new Semaphore(MAX_DRY_RUNS);
   const individualResults = await Promise.all(
     etcdPods.map(async (etcdPod) => {
       const { pod } = etcdPod;
       const result = isSkippedByDrain(pod)
         ? buildNotEvictedResult(pod)
-        : await dryRunPod({ ...context, operation: 'eviction', pod });
+        : await dryRuns.run(() => dryRunPod({ ...context, operation: 'eviction', pod }));
       return result === null ? [] : [{ ...etcdPod, dryRun: result }];
     }),
   );

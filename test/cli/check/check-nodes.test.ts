@@ -1,7 +1,9 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { checkNode, planDrainOrder } from '../../../src/cli/check/check-nodes.ts';
 import type { EtcdPod } from '../../../src/cli/check/etcd-on-nodes.ts';
 import type { GuardAccess } from '../../../src/cli/guards/access.ts';
+import { SEATS } from '../../../src/webhook/admission/flow-control.ts';
 import { buildPodFromName } from '../../../src/status/dry-run.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, createSource } from '../../fakes/guards.ts';
@@ -29,7 +31,7 @@ function setUp(count: number) {
     }));
     return checkNode(node, { pods: found, hasMemberWithoutPod: false }, context);
   };
-  return { context, check };
+  return { context, check, source };
 }
 
 test('judges the second member on a node as if the first had gone, the leader last', async () => {
@@ -68,4 +70,20 @@ test('groups nodes into rounds that keep the quorum, with the leader’s node la
     ['node-3', 'node-4'],
     ['node-0'],
   ]);
+});
+
+test('has no more dry runs in flight than a replica has seats', async () => {
+  const { check, source } = setUp(3);
+  const read = source.read.bind(source);
+  const inFlight = { now: 0, most: 0 };
+  source.read = async (pod) => {
+    inFlight.now += 1;
+    inFlight.most = Math.max(inFlight.most, inFlight.now);
+    await nextTurn();
+    inFlight.now -= 1;
+    return read(pod);
+  };
+  const names = Array.from({ length: 5 * SEATS }, (_, at) => `other-${at}`);
+  const { pods } = await check('one', ...names);
+  expect([pods.length, inFlight.most]).toEqual([names.length, SEATS]);
 });
