@@ -1,5 +1,6 @@
 import { PART_NAMES, PARTS, type PartName } from './part-names.ts';
 import { PLACEMENTS, type Placement } from './placement.ts';
+import type { Version } from './versions.ts';
 
 /** How long things are measured. */
 export interface Lengths {
@@ -33,6 +34,8 @@ export interface Lengths {
   readonly drainPairs: number;
   /** `overload`: the numbers of etcd clusters. With 0 pairs, only this checkout is measured, once. */
   readonly fleets: readonly { readonly clusters: number; readonly pairs: number }[];
+  /** `overload`: the same for deletions. The release comes last, because the PVCs that it loses stay deleted. */
+  readonly deletionFleets: readonly { readonly clusters: number; readonly versions: readonly Version[] }[];
   readonly hangs: number;
 }
 
@@ -73,6 +76,10 @@ const FULL: Lengths = {
     { clusters: 110, pairs: 1 },
     { clusters: 300, pairs: 0 },
   ],
+  deletionFleets: [
+    { clusters: 40, versions: ['current', 'current', 'current', 'released'] },
+    { clusters: 110, versions: ['current'] },
+  ],
   hangs: 2,
 };
 
@@ -100,6 +107,7 @@ const QUICK: Lengths = {
     { clusters: 20, pairs: 3 },
     { clusters: 110, pairs: 1 },
   ],
+  deletionFleets: [{ clusters: 40, versions: ['current', 'released'] }],
   hangs: 1,
 };
 

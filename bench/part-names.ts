@@ -5,7 +5,7 @@ export const PARTS = {
   one: 'latency at one connection, and the cost of a start script',
   load: 'rate and latency at 1, 32 and 256 connections',
   apiserver: "deletions, evictions and a node's drain in the recommended installation",
-  overload: 'evictions in 20, 110 and 300 etcd clusters at once, at a replica that is short of CPU',
+  overload: 'evictions and deletions in up to 300 etcd clusters at once, at a replica that is short of CPU',
   hang: 'reviews while one of five members hangs',
   crowd: 'reviews of hundreds of etcd clusters at once',
   growth: '1 and 1,000 EtcdGuards in one process, from a file',

@@ -58,6 +58,19 @@ export function formatDrain({ pods, millicores, withLease, withoutLease }: All['
   );
 }
 
+export function formatDeletions(bursts: All['deletions']): string {
+  return formatTable(
+    ['etcd clusters', 'Deleted at once', 'Passed unreviewed', 'No verdict after the retries', 'Time'],
+    bursts.map(({ clusters, deleted, unreviewed, withoutVerdict, seconds }) => [
+      formatDecimal(clusters),
+      `all ${deleted}`,
+      formatDecimal(unreviewed),
+      formatDecimal(withoutVerdict),
+      formatSeconds(seconds * 1_000),
+    ]),
+  );
+}
+
 export function formatOverload(fleets: All['overload']): string {
   return formatTable(
     ['etcd clusters', 'CPU at rest', 'Pods evicted', 'Webhook timeouts', 'Time', 'Evictions per second'],

@@ -52,6 +52,9 @@ const figuresSchema = z
       withoutLease: burst,
     }),
     overload: z.array(buildFigures('clusters', 'restMillicores', 'seconds', 'evicted', 'timeouts')),
+    deletions: z.array(
+      z.object({ clusters: figure, deleted: z.string(), unreviewed: figure, withoutVerdict: figure, seconds: figure }),
+    ),
     hangMs: buildFigures('leader', 'follower', 'crowded', 'transfer'),
     crowd: buildFigures('clusters', 'ms', 'denied'),
     growthFromFile: growth,

@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { KubeError } from '../../test/harness/kubernetes/kube-client.ts';
 import { readCpuRequestMillicores } from '../../test/harness/processes/container-environment.ts';
 import { starveProcess } from '../../test/harness/processes/starved-process.ts';
 import type { Installation } from '../apiserver/installation.ts';
 import type { Pod } from '../apiserver/pod.ts';
 import { sumMetric } from '../counters.ts';
 import { readProcessorMs } from '../process-figures.ts';
+import { timeAnswer, type Answer } from './answers.ts';
 import type { Fleet } from './fleet.ts';
 
 /** How long `kubectl drain` waits after a 429. */
@@ -29,11 +29,6 @@ export interface Burst {
   readonly longestAnswerMs: number;
   /** Includes the background work that the replica did meanwhile. */
   readonly processorMs: number;
-}
-
-interface Answer {
-  readonly ms: number;
-  readonly error: KubeError | null;
 }
 
 /** Evicts a follower of each cluster at once, over new connections, while the replica gets only its requested CPU. */
@@ -81,15 +76,4 @@ async function countFailedProbes({ leader, bystander }: Fleet, burst: Promise<un
     if (eviction.error !== null || eviction.ms >= WEBHOOK_TIMEOUT_MS) failed += 1;
   } while (!(await Promise.race([hasEnded, delay(RETRY_MS, false)])));
   return failed;
-}
-
-async function timeAnswer(request: Promise<void>): Promise<Answer> {
-  const startMs = performance.now();
-  try {
-    await request;
-    return { ms: performance.now() - startMs, error: null };
-  } catch (error) {
-    if (!(error instanceof KubeError)) throw error;
-    return { ms: performance.now() - startMs, error };
-  }
 }

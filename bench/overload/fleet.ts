@@ -1,9 +1,13 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { until } from '../../test/harness/processes/until.ts';
 import type { Installation } from '../apiserver/installation.ts';
 import { Pod } from '../apiserver/pod.ts';
 import { sumMetric } from '../counters.ts';
 import { getNamespace } from '../guard-documents.ts';
 import { createEtcd, forEachNumber } from '../tenants.ts';
+
+/** Time for a replica to finish its start-up work. */
+export const SETTLE_MS = 3_000;
 
 /** The pods of a burst, in many etcd clusters with a namespace each. One real etcd plays all of the clusters. */
 export interface Fleet {
@@ -21,13 +25,9 @@ export async function growFleet(installation: Installation, size: number, fleet?
   const leader = await etcd.waitForLeader();
   const [follower = { name: 'none' }] = await etcd.listFollowers();
   const followers = [...(fleet?.followers ?? [])];
-  await forEachNumber(followers.length + 1, size + 1, async (index) => {
-    const namespace = getNamespace(index);
-    await admin.create('/api/v1/namespaces', { metadata: { name: namespace } });
-    await createEtcd(admin, etcd, { namespace, name: 'etcd' });
-    followers.push(await Pod.read(admin, namespace, follower.name));
-  });
-  await installation.waitUntilHealthy(size);
+  await createClusters(installation, followers.length + 1, size);
+  while (followers.length < size)
+    followers.push(await Pod.read(admin, getNamespace(followers.length + 1), follower.name));
   const namespace = getNamespace(size);
   return {
     followers,
@@ -36,13 +36,30 @@ export async function growFleet(installation: Installation, size: number, fleet?
   };
 }
 
-/** Replaces the replica and the evicted pods, which ends their reservations. Waits until each cluster has been checked. */
+/** Replaces the replica and the evicted pods, which ends their reservations. */
 export async function resetFleet(installation: Installation, fleet: Fleet, program: string): Promise<void> {
   const { leader, bystander, followers } = fleet;
   for (const pod of [leader, bystander]) await pod.replaceIfDisrupted();
   await forEachNumber(0, followers.length, async (index) => followers[index]?.replaceIfDisrupted());
+  await restartAndSettle(installation, program, followers.length);
+}
+
+/** Creates the etcd clusters with these numbers, and waits until auto-protect has found them. */
+export async function createClusters(installation: Installation, first: number, last: number): Promise<void> {
+  const { admin } = installation.api;
+  await forEachNumber(first, last + 1, async (index) => {
+    const namespace = getNamespace(index);
+    await admin.create('/api/v1/namespaces', { metadata: { name: namespace } });
+    await createEtcd(admin, installation.etcd, { namespace, name: 'etcd' });
+  });
+  await installation.waitUntilHealthy(last);
+}
+
+/** Replaces the replica, and waits until the new one has checked each cluster and finished its start-up work. */
+export async function restartAndSettle(installation: Installation, program: string, clusters: number): Promise<void> {
   await installation.restartReplica(program);
   const areChecked = async (): Promise<boolean> =>
-    (await sumMetric(installation.replica, 'etcdguard_cluster_has_leader')) === followers.length;
+    (await sumMetric(installation.replica, 'etcdguard_cluster_has_leader')) === clusters;
   await until('the replica has checked all clusters', areChecked, { timeoutMs: 300_000, intervalMs: 1_000 });
+  await delay(SETTLE_MS);
 }

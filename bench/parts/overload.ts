@@ -2,19 +2,35 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Installation } from '../apiserver/installation.ts';
 import type { Bench } from '../bench.ts';
 import { measureBurst, type Burst } from '../overload/burst.ts';
-import { growFleet, resetFleet, type Fleet } from '../overload/fleet.ts';
+import { reportDeletions } from '../overload/deletion-report.ts';
+import { measureDeletions, type DeletionBurst } from '../overload/deletions.ts';
+import { growFleet, resetFleet, SETTLE_MS, type Fleet } from '../overload/fleet.ts';
 import { report, type FleetResult } from '../overload/report.ts';
 import { readProcessorMs } from '../process-figures.ts';
 import type { PartResult } from '../result.ts';
 import { interleave, type Version } from '../versions.ts';
 
-/** Time for a replica to finish its start-up work. */
-const SETTLE_MS = 3_000;
 /** The interval of checks at rest. For as long after a change, a cluster is checked more often. */
 const CHECK_INTERVAL_MS = 30_000;
 
-/** Evicts a follower of each of many etcd clusters at once, in the recommended installation with one replica. */
+/** Sends bursts of deletions and of evictions for many etcd clusters to one replica. */
 export async function measureOverload(bench: Bench): Promise<PartResult> {
+  const bursts: DeletionBurst[] = [];
+  for (const { clusters, versions } of bench.options.lengths.deletionFleets) {
+    bursts.push(...(await measureDeletions(bench, clusters, versions)));
+  }
+  const deletions = reportDeletions(bursts);
+  const evictions = await measureEvictions(bench);
+  return {
+    rows: [...evictions.rows, ...deletions.rows],
+    tables: [...evictions.tables, ...deletions.tables],
+    figures: { ...evictions.figures, ...deletions.figures },
+    data: { evictions: evictions.data, deletions: deletions.data },
+  };
+}
+
+/** Evicts a follower of each of many etcd clusters at once, in the recommended installation. */
+async function measureEvictions(bench: Bench): Promise<PartResult> {
   const { current } = await bench.getPrograms();
   return Installation.use([], async (installation) => {
     const results: FleetResult[] = [];
@@ -42,7 +58,6 @@ async function measureBursts(bench: Bench, installation: Installation, fleet: Fl
   const programs = await bench.getPrograms();
   const pairs = await interleave(turns, async (version: Version): Promise<Burst> => {
     await resetFleet(installation, fleet, programs[version]);
-    await delay(SETTLE_MS);
     return measureBurst(installation, fleet);
   });
   return { current: pairs.map(({ current }) => current), released: pairs.map(({ released }) => released) };

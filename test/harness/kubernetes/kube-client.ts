@@ -64,6 +64,8 @@ const watchEventSchema = z.object({
 export class KubeError extends Error {
   readonly code: number;
   readonly reason: string;
+  /** The API server also sends this as the header Retry-After. */
+  readonly retryAfterSeconds: number | undefined;
 
   constructor(code: number, body: string) {
     const status = parseStatus(body);
@@ -71,12 +73,19 @@ export class KubeError extends Error {
     this.name = 'KubeError';
     this.code = code;
     this.reason = status.reason ?? '';
+    this.retryAfterSeconds = status.details?.retryAfterSeconds;
   }
 }
 
-function parseStatus(body: string): { message?: string | undefined; reason?: string | undefined } {
+const statusSchema = z.object({
+  message: z.string().optional(),
+  reason: z.string().optional(),
+  details: z.object({ retryAfterSeconds: z.number().optional() }).optional(),
+});
+
+function parseStatus(body: string): z.infer<typeof statusSchema> {
   try {
-    return z.object({ message: z.string().optional(), reason: z.string().optional() }).parse(JSON.parse(body));
+    return statusSchema.parse(JSON.parse(body));
   } catch {
     return {};
   }
