@@ -43,7 +43,8 @@ const NIGHTLY_FILES = new Set(
     'e2e/installation',
     // It takes minutes, and the unit tests of test/status/trial cover the record.
     'e2e/trial',
-    // It needs most of a CPU, and the unit tests of test/webhook cover flow control.
+    // They need most of a CPU, and the unit tests of test/webhook and test/serve cover flow control.
+    'e2e/busy-deletions',
     'e2e/overload',
     // It follows two pages for rare setups, and runs none of etcd-guard's code.
     'e2e/without-replicas',
