@@ -208,7 +208,7 @@ const ROWS: readonly Row[] = [
       {
         title: 'Errors and invalid requests',
         description:
-          'InternalError means that a request was denied because of an error in etcd-guard. Busy means that it had no time to review an eviction.',
+          'InternalError means that a request was denied because of an error in etcd-guard. Busy means that it had no time to review the request.',
         kind: 'timeseries',
         unit: 'none',
         width: 8,

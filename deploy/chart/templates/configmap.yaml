@@ -724,7 +724,7 @@ data:
           "id": 15,
           "type": "timeseries",
           "title": "Errors and invalid requests",
-          "description": "InternalError means that a request was denied because of an error in etcd-guard. Busy means that it had no time to review an eviction.",
+          "description": "InternalError means that a request was denied because of an error in etcd-guard. Busy means that it had no time to review the request.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"
