@@ -368,7 +368,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
             asked === eviction ? { code: 429, reason: 'TooManyRequests' } : { code: 500, reason: 'InternalError' },
           );
           expect(message).toMatch(
-            /^etcd-guard can't find out what is guarded: .*the API server.*\. Next: retry once the API server answers\.\nReason: InternalError$/,
+            /^etcd-guard can't find out what is guarded: .*the API server.*\. Next: retry once the API server answers\.\n(Like a disruption budget.*\n)?Reason: InternalError$/,
           );
         }
         await until('the Lease is given up', async () => (await countLeaseHolders()) === 0, { timeoutMs: 60_000 });

@@ -5,7 +5,15 @@ import { OutOfTimeError, type Deadline } from './deadline.ts';
 import { GuardSourceError } from './guard-source.ts';
 import type { Mode } from './mode.ts';
 import type { ReviewTiming } from './request.ts';
-import { allowed, denied, errored, toTooManyRequests, type ReviewId, type ReviewResponse } from './response.ts';
+import {
+  allowed,
+  compareWithBudget,
+  denied,
+  errored,
+  toTooManyRequests,
+  type ReviewId,
+  type ReviewResponse,
+} from './response.ts';
 
 // When a review that waited for a seat ends as `Busy`, and what its caller is told (docs/dev/adr/0026).
 
@@ -50,11 +58,12 @@ export function buildBusyResponse(
     const warning = `etcd-guard (audit mode) is busy, and did not review this ${noun}.`;
     return allowed(reviewId, { warnings: [warning], audit: { decision: 'allow', reason } });
   }
-  // kubectl shows a deletion's denial only after its last retry.
-  const next = operation === 'delete' ? 'retry' : 'retry, as kubectl drain does by itself';
-  const message = `${cause} Next: ${next}.`;
-  const denial = denied(reviewId, { operation, message, reason, audit: { decision: 'deny', reason } });
-  if (operation === 'eviction') return denial;
+  const audit = { decision: 'deny', reason };
+  if (operation === 'eviction') {
+    const message = compareWithBudget(`${cause} Next: retry, as kubectl drain does by itself.`);
+    return denied(reviewId, { operation, message, reason, audit });
+  }
+  const denial = denied(reviewId, { operation, message: `${cause} Next: retry.`, reason, audit });
   // A controller requeues by itself, and client-go would hold its worker during the retries.
   return toTooManyRequests(denial, isKubernetesController(user) ? undefined : RETRY_AFTER_SECONDS);
 }

@@ -20,6 +20,7 @@ import { BusyError, type FlowControl, type QueueName } from './flow-control.ts';
 import {
   formatDryRunNotice,
   allowed,
+  compareWithBudget,
   denied,
   errored,
   withRetry,
@@ -147,8 +148,17 @@ function failReview(
   });
   // Code 500 would end the whole drain, also for a pod that is no etcd.
   if (request.operation === 'eviction' && !request.dryRun && isTransientFailure(error))
-    return denied(reviewId, { operation: 'eviction', message, reason: failure.reason });
+    return denied(reviewId, {
+      operation: 'eviction',
+      message: formatForCaller(request, message),
+      reason: failure.reason,
+    });
   return withRetry(errored(reviewId, message), request.retryAfterSeconds);
+}
+
+/** A dry run keeps the verdict's own message, which `check` prints. */
+function formatForCaller(request: GuardedRequest, denial: string): string {
+  return getApiOperation(request) === 'Eviction' && !request.dryRun ? compareWithBudget(denial) : denial;
 }
 
 function buildVerdictResponse(reviewId: ReviewId, request: GuardedRequest, result: ReviewResult): ReviewResponse {
@@ -162,7 +172,13 @@ function buildVerdictResponse(reviewId: ReviewId, request: GuardedRequest, resul
     ...(member && { member }),
   };
   const extras = { warnings, ...(audit && { audit }) };
-  if (kind === 'deny') return denied(reviewId, { operation: request.operation, message, reason, ...extras });
+  if (kind === 'deny')
+    return denied(reviewId, {
+      operation: request.operation,
+      message: formatForCaller(request, message),
+      reason,
+      ...extras,
+    });
   if (guard === null || !request.dryRun) return allowed(reviewId, extras);
   return allowed(reviewId, {
     ...extras,

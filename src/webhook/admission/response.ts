@@ -75,6 +75,11 @@ export function denied(reviewId: ReviewId, denial: Denial): ReviewResponse {
   return buildResponse(reviewId, status, denial);
 }
 
+/** Adds a line for tools that recognize a denial that is worth a retry by these words, as Ansible playbooks do. */
+export function compareWithBudget(evictionDenial: string): string {
+  return `${evictionDenial}\nLike a disruption budget, etcd-guard checks again at each retry.`;
+}
+
 /** Makes client-go repeat a denied request after this time, up to ten times. It does so for 429, but never for 403. */
 export function withRetry(review: ReviewResponse, retryAfterSeconds?: number): ReviewResponse {
   return retryAfterSeconds === undefined ? review : toTooManyRequests(review, retryAfterSeconds);

@@ -78,6 +78,7 @@ describe("an eviction that can't start in time", () => {
     const replica = createBusyReplica({ policy: { unknown } });
     const response = await replica.review(evictionReview('etcd-1'));
     expect(response).toMatchObject(BUSY);
+    expect(response?.status?.message).toContain('disruption budget');
     expect(JSON.stringify(response)).not.toMatch(/override|break-glass|quorum|member|retryAfter/i);
     expect(replica.etcd.calls).toEqual([]);
     expect(replica.listReservations()).toEqual([]);

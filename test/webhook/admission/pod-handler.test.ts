@@ -12,7 +12,7 @@ import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { claimingSpec, claimObject, guardObject, nodeObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { loadedGuard, createSource } from '../../fakes/guards.ts';
-import { deleteReview, evictionReview } from '../../harness/guard/guard-process.ts';
+import { deleteReview, evictionReview, imageReview } from '../../harness/guard/guard-process.ts';
 import { NEVER_BUSY } from '../../fakes/flow-control.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
@@ -115,8 +115,27 @@ describe('an eviction whose review fails', () => {
   ])('%s', async (_what, error, dryRun, code) => {
     const { handle } = createHandler({ read: () => Promise.reject(error) });
     const { body } = await handle(evictionReview('shop-0', { dryRun }), createTiming());
-    const status = { code, message: `${away.message}\nReason: InternalError` };
+    const status = { code, message: expect.stringMatching(`^${away.message}\n(.+\n)?Reason: InternalError$`) };
     expect(body).toMatchObject({ response: { allowed: false, status } });
+  });
+});
+
+describe('the words by which Ansible playbooks know to repeat a drain', () => {
+  const strict = createSource(new FakeEtcd(PODS), loadedGuard({ pods: PODS, policy: { handOff: [] } }));
+  const slow: GuardSource = { read: () => Promise.reject(new GuardSourceError(away.message, { isTransient: true })) };
+
+  test.each<[string, GuardSource, unknown, boolean]>([
+    ["are in an eviction's verdict", strict, evictionReview('etcd-0'), true],
+    ["are in an eviction's transient failure", slow, evictionReview('etcd-0'), true],
+    ['are not in a failure that must be fixed', rejecting, evictionReview('etcd-0'), false],
+    ['are not in a dry run', strict, evictionReview('etcd-0', { dryRun: true }), false],
+    ["are not in a deletion's verdict", strict, deleteReview('etcd-0'), false],
+    ["are not in an update's verdict", strict, imageReview('etcd-0'), false],
+  ])('%s', async (_what, source, review, isExpected) => {
+    const { body } = await createHandler(source).handle(review, createTiming());
+    const { message } = toRecord(toRecord(toRecord(body)['response'])['status']);
+    expect(message).toMatch(/\nReason: \w+$/);
+    expect(String(message).includes('disruption budget')).toBe(isExpected);
   });
 });
 
