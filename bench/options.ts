@@ -1,6 +1,5 @@
 import { PART_NAMES, PARTS, type PartName } from './part-names.ts';
 import { PLACEMENTS, type Placement } from './placement.ts';
-import type { Version } from './versions.ts';
 
 /** How long things are measured. */
 export interface Lengths {
@@ -34,8 +33,12 @@ export interface Lengths {
   readonly drainPairs: number;
   /** `overload`: the numbers of etcd clusters. With 0 pairs, only this checkout is measured, once. */
   readonly fleets: readonly { readonly clusters: number; readonly pairs: number }[];
-  /** `overload`: the same for deletions. The release comes last, because the PVCs that it loses stay deleted. */
-  readonly deletionFleets: readonly { readonly clusters: number; readonly versions: readonly Version[] }[];
+  /** `overload`: the same for deletions. */
+  readonly deletionFleets: readonly {
+    readonly clusters: number;
+    readonly runs: number;
+    readonly withRelease: boolean;
+  }[];
   readonly hangs: number;
 }
 
@@ -77,8 +80,8 @@ const FULL: Lengths = {
     { clusters: 300, pairs: 0 },
   ],
   deletionFleets: [
-    { clusters: 40, versions: ['current', 'current', 'current', 'released'] },
-    { clusters: 110, versions: ['current'] },
+    { clusters: 40, runs: 3, withRelease: true },
+    { clusters: 110, runs: 1, withRelease: false },
   ],
   hangs: 2,
 };
@@ -107,7 +110,7 @@ const QUICK: Lengths = {
     { clusters: 20, pairs: 3 },
     { clusters: 110, pairs: 1 },
   ],
-  deletionFleets: [{ clusters: 40, versions: ['current', 'released'] }],
+  deletionFleets: [{ clusters: 40, runs: 1, withRelease: true }],
   hangs: 1,
 };
 

@@ -16,7 +16,10 @@ const CHECK_INTERVAL_MS = 30_000;
 /** Sends bursts of deletions and of evictions for many etcd clusters to one replica. */
 export async function measureOverload(bench: Bench): Promise<PartResult> {
   const bursts: DeletionBurst[] = [];
-  for (const { clusters, versions } of bench.options.lengths.deletionFleets) {
+  for (const { clusters, runs, withRelease } of bench.options.lengths.deletionFleets) {
+    const versions = Array.from({ length: runs }, (): Version => 'current');
+    // The release comes last, because the PVCs that it loses stay deleted.
+    if (withRelease) versions.push('released');
     bursts.push(...(await measureDeletions(bench, clusters, versions)));
   }
   const deletions = reportDeletions(bursts);

@@ -57,10 +57,6 @@ describe('after a deletion was denied as Busy', () => {
     );
   }
 
-  function countBusy(isMeant: (line: Readonly<Record<string, unknown>>) => boolean): number {
-    return replica.log.filter((line) => line['msg'] === 'too busy to review a deletion' && isMeant(line)).length;
-  }
-
   /** Keeps the queue of deletions full during the action, with requests that may wait longer than the API server's. */
   async function whileBusy<T>(action: () => Promise<T>): Promise<T> {
     const review = deleteReview('hanging-1', { dryRun: true, metadata: { labels: { app: 'hanging' } } });
@@ -81,21 +77,18 @@ describe('after a deletion was denied as Busy', () => {
     }
   }
 
-  async function waitForBusy(controller: string): Promise<void> {
-    await until(
-      `${controller} is turned away`,
-      () => countBusy(({ user }) => user === `${KUBE_SYSTEM}${controller}`) > 0,
-      WAIT,
-    );
+  async function waitForBusy(field: 'pod' | 'claim' | 'user', value: string): Promise<void> {
+    const isLogged = (): boolean =>
+      replica.log.some((line) => line['msg'] === 'too busy to review a deletion' && line[field] === value);
+    await until(`${value} is turned away`, isLogged, WAIT);
   }
 
   test('kubectl retries, and gets the verdicts on a pod and a PVC; a StatefulSet never waits', async () => {
     await db.etcd.moveLeader('db-0');
     const { pod, claim, scaleDown } = await whileBusy(async () => {
       const deletions = { pod: api.kubectl('delete', 'pod', 'db-0'), claim: api.kubectl('delete', 'pvc', 'data-db-1') };
-      const areBusy = (): boolean =>
-        countBusy((line) => line['pod'] === 'db-0') > 0 && countBusy((line) => line['claim'] === 'data-db-1') > 0;
-      await until('both are turned away', areBusy, WAIT);
+      await waitForBusy('pod', 'db-0');
+      await waitForBusy('claim', 'data-db-1');
       return { ...deletions, scaleDown: await api.kubectl('scale', 'statefulset/db', '--replicas=1') };
     });
     expect((await pod).stderr).toMatch(/\(Forbidden\).*Reason: LeaderProtected/s);
@@ -108,7 +101,7 @@ describe('after a deletion was denied as Busy', () => {
     const before = await listUids();
     await whileBusy(async () => {
       await api.kubectl('rollout', 'restart', 'statefulset/db');
-      await waitForBusy('statefulset-controller');
+      await waitForBusy('user', `${KUBE_SYSTEM}statefulset-controller`);
     });
     await db.waitForRollout();
     expect((await listUids()).map((uid) => before.includes(uid))).toEqual([false, false, false]);
@@ -118,7 +111,7 @@ describe('after a deletion was denied as Busy', () => {
     await waitForStatus(`${GUARDS}/db`);
     await whileBusy(async () => {
       await api.kubectl('delete', 'statefulset/db', '--cascade=foreground', '--wait=false');
-      await waitForBusy('generic-garbage-collector');
+      await waitForBusy('user', `${KUBE_SYSTEM}generic-garbage-collector`);
     });
     await waitUntilGone(api, '/apis/apps/v1/namespaces/default/statefulsets/db', WAIT.timeoutMs);
     expect(await db.listPods()).toEqual([]);
@@ -130,7 +123,7 @@ describe('after a deletion was denied as Busy', () => {
     await waitForStatus((await cluster.addEtcd({ name: 'etcd', firstHost: 107, namespace })).guardPath);
     await whileBusy(async () => {
       await api.kubectl('delete', 'namespace', namespace, '--wait=false');
-      await waitForBusy('namespace-controller');
+      await waitForBusy('user', `${KUBE_SYSTEM}namespace-controller`);
     });
     await waitUntilGone(api, `/api/v1/namespaces/${namespace}`, WAIT.timeoutMs);
     expect(await api.admin.list(`/api/v1/namespaces/${namespace}/pods`)).toEqual([]);

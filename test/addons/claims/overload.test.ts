@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { serveKubernetes } from '../../../src/addons/claims/webhook.ts';
 import { GARBAGE_COLLECTOR } from '../../../src/decision/callers.ts';
+import type { KubernetesObject } from '../../../src/kubernetes/api/api.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { toRecord, type Json } from '../../../src/text/json.ts';
 import { allowEverything } from '../../../src/webhook/admission/audit-mode.ts';
@@ -27,15 +28,35 @@ interface Scene {
   readonly request?: Json;
 }
 
+function createCluster({ busyMs = 0, readMs, etcdHangs }: Scene): GuardedStatefulSet {
+  const cluster = new GuardedStatefulSet();
+  const { api, etcd } = cluster;
+  if (etcdHangs) for (const member of etcd.members) member.reach = 'hangs';
+  if (readMs !== undefined) {
+    const list = api.list.bind(api);
+    const firstRead = sleep(busyMs + readMs);
+    api.list = (...args) => firstRead.then(() => list(...args));
+  }
+  return cluster;
+}
+
+function buildReview(claim: KubernetesObject, scene: Scene): unknown {
+  const request = {
+    uid: 'review',
+    operation: 'DELETE',
+    resource: { group: '', version: 'v1', resource: 'persistentvolumeclaims' },
+    userInfo: { username: 'jane' },
+    oldObject: { ...claim, metadata: { ...claim.metadata, ...scene.metadata } },
+    ...scene.request,
+  };
+  return { apiVersion: 'admission.k8s.io/v1', request };
+}
+
 /** Asks a replica that is never idle to delete a healthy follower's PVC. The response is null after a timeout. */
 async function deleteClaim(scene: Scene = {}) {
-  const { busyMs = 60_000, readMs = 0, mode = 'enforce', cached = { policy: {} } } = scene;
+  const { busyMs = 60_000, mode = 'enforce', cached = { policy: {} } } = scene;
   const clock = useFakeTimersInTest();
-  const { api, reader, etcd } = new GuardedStatefulSet();
-  if (scene.etcdHangs) for (const member of etcd.members) member.reach = 'hangs';
-  const list = api.list.bind(api);
-  const firstRead = sleep(busyMs + readMs);
-  if (readMs > 0) api.list = (...args) => firstRead.then(() => list(...args));
+  const { api, reader } = createCluster(scene);
   const flowControl = new FlowControl({ hasBacklog: false, waitMs: 0 }, () => 0);
   const timing = { timeoutMs: REVIEW_TIMEOUT_MS, arrivedAtMs: performance.now() };
   for (let seat = 0; seat < SEATS; seat += 1) void flowControl.runQueued('deletions', timing, () => sleep(busyMs));
@@ -51,16 +72,7 @@ async function deleteClaim(scene: Scene = {}) {
     isRecordedVolume: (_namespace, _uid, filter = () => true) => cached !== null && filter(cached),
     checkOperator: () => Promise.reject(new Error('no custom resource owns these claims')),
   });
-  const claim = api.at('PersistentVolumeClaim', 'data-etcd-1');
-  const request = {
-    uid: 'review',
-    operation: 'DELETE',
-    resource: { group: '', version: 'v1', resource: 'persistentvolumeclaims' },
-    userInfo: { username: 'jane' },
-    oldObject: { ...claim, metadata: { ...claim.metadata, ...scene.metadata } },
-    ...scene.request,
-  };
-  const review = { apiVersion: 'admission.k8s.io/v1', request };
+  const review = buildReview(api.at('PersistentVolumeClaim', 'data-etcd-1'), scene);
   const reply = (mode === 'audit' ? allowEverything(handle) : handle)(review, timing);
   await clock.advance(REVIEW_TIMEOUT_MS - 1);
   const { body } = await Promise.race([reply, Promise.resolve({ body: null })]);

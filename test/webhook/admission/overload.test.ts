@@ -220,13 +220,10 @@ describe("a deletion of a member's pod that can't start in time", () => {
 describe('while deletions occupy all seats', () => {
   const terminating = { metadata: { deletionTimestamp: '2000-01-01T00:00:00Z' } };
 
-  test.each<readonly [string, unknown, Scene?]>([
+  test.each([
     ['the deletion of a terminating pod', deleteReview('etcd-1', terminating)],
     ['a deletion with break-glass', deleteReview('etcd-0', { metadata: { annotations: BREAK_GLASS } })],
     ['the deletion of a pod that is not etcd', deleteReview('shop-0')],
-    ['a deletion by an exempt user', deleteReview('etcd-0'), { policy: { exempt: ['alice'] } }],
-    ['a deletion by an exempt group', deleteReview('etcd-0'), { policy: { exempt: ['group:system:authenticated'] } }],
-    ['a deletion under a suspended EtcdGuard', deleteReview('etcd-1'), { suspended: true }],
     ['a deletion for a node taint', deleteReview('etcd-1', { user: `${KUBE_SYSTEM}node-controller` })],
     [
       'a deletion for a device taint',
@@ -240,6 +237,14 @@ describe('while deletions occupy all seats', () => {
     ['a change of the deadline', deadlineReview('etcd-1')],
     ["a member's eviction", evictionReview('etcd-1')],
     ["another pod's eviction", evictionReview('shop-0')],
+  ])('%s does not wait', async (_what, review) => {
+    expect(await createBusyReplica({ queue: 'deletions' }).review(review)).toMatchObject({ allowed: true });
+  });
+
+  test.each<readonly [string, unknown, Scene]>([
+    ['a deletion by an exempt user', deleteReview('etcd-0'), { policy: { exempt: ['alice'] } }],
+    ['a deletion by an exempt group', deleteReview('etcd-0'), { policy: { exempt: ['group:system:authenticated'] } }],
+    ['a deletion under a suspended EtcdGuard', deleteReview('etcd-1'), { suspended: true }],
   ])('%s does not wait', async (_what, review, scene) => {
     expect(await createBusyReplica({ ...scene, queue: 'deletions' }).review(review)).toMatchObject({ allowed: true });
   });
