@@ -33,7 +33,7 @@ priorityClassName: system-cluster-critical
 # Topology spread constraints of the pods. The default `affinity` already prefers different nodes and zones.
 topologySpreadConstraints: []
 
-# Node selector of the pods.
+# Node selector of the pods. It is merged into the default, `kubernetes.io/os: linux`.
 nodeSelector: {}
 
 # Additional tolerations of the pods.

@@ -28,6 +28,9 @@ spec:
       # A high priority, because etcd's pods can't be deleted while no replica runs. Some clusters allow this class
       # outside kube-system only with the ResourceQuota below.
       priorityClassName: system-cluster-critical
+      # The image runs only on Linux, and many clusters don't taint their Windows nodes.
+      nodeSelector:
+        kubernetes.io/os: linux
       # Leave a lost node early. The taint controller deletes etcd's pods after 300 s, and gives up if etcd-guard does
       # not respond, so a replica must be running on another node by then.
       tolerations:

@@ -126,9 +126,9 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'nodeSelector',
-    description: 'Node selector of the pods.',
+    description: 'Node selector of the pods. It is merged into the default, `kubernetes.io/os: linux`.',
     schema: STRING_MAP,
-    into: `${POD}.nodeSelector`,
+    overrides: `${POD}.nodeSelector`,
     defaultValue: {},
   },
   {

@@ -314,7 +314,8 @@ describe("the chart's values", () => {
     const { replicaCount, podLabels, podAnnotations, extraArgs, image, resources, ...ofPod } = values;
     expect(spec.replicas).toBe(replicaCount);
     const tolerations = [{ tolerationSeconds: 30 }, { tolerationSeconds: 30 }, ...values.tolerations];
-    expect(pod).toMatchObject({ ...ofPod, tolerations });
+    const nodeSelector = { 'kubernetes.io/os': 'linux', ...values.nodeSelector };
+    expect(pod).toMatchObject({ ...ofPod, tolerations, nodeSelector });
     expect(spec.template.metadata).toMatchObject({
       labels: podLabels,
       annotations: podAnnotations,

@@ -1,7 +1,9 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SETTINGS_BY_DISTRIBUTION } from '../../src/addons/discovery/init/distributions.ts';
 import { buildWebhookInstallPatches } from '../../src/addons/discovery/init/stand-ins.ts';
-import { findOnly, renderTogether } from '../deploy/manifests.ts';
+import { DEPLOY, findOnly, renderTogether } from '../deploy/manifests.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { parseDeployment, parseNamespace } from '../../src/objects/kinds.ts';
 
@@ -12,6 +14,17 @@ const PLANE = {
   addresses: {},
   obstacles: [],
 } as const;
+
+test.each([
+  ['.', []],
+  ['webhook', ['webhook/components/control-plane']],
+  ...readdirSync(join(DEPLOY, 'overlays/webhook')).map((name) => [`overlays/webhook/${name}`, []] as const),
+] as const)('%s with the components %j selects Linux nodes', async (base, components) => {
+  const objects = await renderTogether(await findCurrentKubectl(), [base], components);
+  expect(findOnly(objects, 'Deployment').spec).toMatchObject({
+    template: { spec: { nodeSelector: { 'kubernetes.io/os': 'linux' } } },
+  });
+});
 
 test('the component control-plane changes the installation in the same way as init', async () => {
   const kubectl = await findCurrentKubectl();

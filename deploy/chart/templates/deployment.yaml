@@ -239,6 +239,8 @@ spec:
       {{- if .Values.hostNetwork.enabled }}
       hostNetwork: true
       {{- end }}
+      nodeSelector:
+        {{- include "etcd-guard.override" (list (include "etcd-guard.nodeSelector" .) .Values.nodeSelector) | nindent 8 }}
       priorityClassName: {{ .Values.priorityClassName | quote }}
       securityContext:
         {{- include "etcd-guard.override" (list (include "etcd-guard.podSecurityContext" .) .Values.podSecurityContext) | nindent 8 }}
@@ -304,10 +306,6 @@ spec:
       {{- end }}
       {{- with .Values.topologySpreadConstraints }}
       topologySpreadConstraints:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .Values.extraInitContainers }}
@@ -383,6 +381,10 @@ capabilities:
   drop:
     - ALL
 readOnlyRootFilesystem: true
+{{- end }}
+
+{{- define "etcd-guard.nodeSelector" }}
+kubernetes.io/os: linux
 {{- end }}
 
 {{- define "etcd-guard.podSecurityContext" }}

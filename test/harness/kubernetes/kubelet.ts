@@ -311,7 +311,8 @@ function terminated(code: number | null): ContainerState {
 
 async function registerNode(client: KubeClient, name: string): Promise<void> {
   try {
-    await client.create('/api/v1/nodes', { apiVersion: 'v1', kind: 'Node', metadata: { name } });
+    const metadata = { name, labels: { 'kubernetes.io/os': 'linux' } };
+    await client.create('/api/v1/nodes', { apiVersion: 'v1', kind: 'Node', metadata });
   } catch (error) {
     // An earlier kubelet may have registered this Node.
     if (!(error instanceof KubeError && error.reason === 'AlreadyExists')) throw error;
