@@ -1,4 +1,5 @@
 import { execa } from 'execa';
+import { isDeepStrictEqual } from 'node:util';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { AutoProtected, DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
@@ -580,6 +581,33 @@ describe('the EtcdGuard that init prints', { timeout: 180_000 }, () => {
     expect(await site.applyInit()).toContain('Helm manages its StatefulSet');
     expect(await tryUninstall()).toBe('allowed');
     expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
+  });
+
+  test("comes with a warning about the namespace's label, and about each policy field that applying it changes", async () => {
+    const site = await Installation.create('taken-over', sharedEtcd);
+    const path = `${site.guards}/etcd`;
+    const readPolicy = async () => z.record(z.string(), z.unknown()).parse((await admin.get(path)).spec?.['policy']);
+    // kubectl removes a field that it has applied, and keeps one that was patched.
+    const { metadata, spec } = await admin.get(path);
+    const exported = {
+      apiVersion: 'etcd-guard.io/v1alpha1',
+      kind: 'EtcdGuard',
+      metadata: { name: 'etcd', namespace: 'taken-over', annotations: metadata.annotations },
+      spec: { ...spec, policy: { ...(await readPolicy()), maxRaftLag: 7 } },
+    };
+    expect(await cluster.api.kubectlWith(JSON.stringify(exported), 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
+    await admin.patch(path, { spec: { policy: { leader: 'HandOff', unknown: 'Deny', exempt: ['user:admin'] } } });
+    const before = await readPolicy();
+
+    const report = await site.applyInit();
+    await expect.poll(async () => (await admin.get(path)).metadata.labels ?? {}, POLL).toEqual({});
+    const after = await readPolicy();
+    const changed = Object.keys(before).filter((field) => !isDeepStrictEqual(before[field], after[field]));
+    expect(report.match(/(?<=changes policy\.)\w+/g)?.toSorted()).toEqual(changed.toSorted());
+    expect(changed.toSorted()).toEqual(['leader', 'maxRaftLag', 'shutdown', 'unknown']);
+    expect(report).toContain(`policy.maxRaftLag of EtcdGuard etcd from 7 to ${String(after['maxRaftLag'])}`);
+    expect(report).toContain(`${PROTECT} from auto to ${(await admin.get(site.core)).metadata.labels?.[PROTECT]}`);
+    expect(await site.applyInit()).not.toContain('applying this changes');
   });
 });
 

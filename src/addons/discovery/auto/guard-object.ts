@@ -32,6 +32,9 @@ interface WantedFields extends DiscoveredFields {
 /** The part of the policy that is the same in all auto-made guards. */
 const FIXED_POLICY = { unknown: 'AllowUntilSeen', shutdown: 'Allow' } as const;
 
+/** The policy fields that auto-protect removes when a user takes its guard over, unless the user has applied them. */
+export const RELEASED_POLICY_FIELDS = ['leader', 'handOff', 'quorum', 'unknown', 'shutdown'];
+
 const lenientRecord = z.record(z.string(), z.unknown()).catch({});
 
 /** An EtcdGuard as it was stored or applied. Unlike `parseGuard`, this fills in no defaults. */
@@ -188,7 +191,7 @@ export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
     );
   if (applied === undefined) return null;
   const { policy } = applied.spec;
-  const policyKeysToRemove = ['leader', 'handOff', 'quorum', 'unknown', 'shutdown'].filter((key) => !(key in policy));
+  const policyKeysToRemove = RELEASED_POLICY_FIELDS.filter((key) => !(key in policy));
   return {
     metadata: {
       resourceVersion: guard.metadata.resourceVersion,

@@ -14,6 +14,7 @@ import type { DiscoveredCluster } from '../clusters.ts';
 import { getOperatorServiceName } from '../operators.ts';
 import { OptionalReader } from '../optional-reader.ts';
 import { createConnectionTest, type ConnectionTest } from '../connection-check.ts';
+import { describeLabelChange } from './changes.ts';
 import { proposeControlPlaneProtection } from './control-plane.ts';
 import { detectControlPlane } from './distributions.ts';
 import { buildNamespace, PROTECTED_NAMESPACE_LABELS } from './guard-objects.ts';
@@ -105,10 +106,14 @@ async function proposeForNamespace(
     }),
   );
   const objectsByCluster = results.flatMap((result) => (result.objects === null ? [] : [result.objects]));
+  const clusterReports = results.map(({ report }) => report).join('');
+  if (objectsByCluster.length === 0) return { report: clusterReports, objects: [] };
   const labelledNamespace = buildNamespace(namespace.name, PROTECTED_NAMESPACE_LABELS, namespace.object);
+  const labelNotes = describeLabelChange(namespace);
+  const labelReport = labelNotes.length === 0 ? '' : formatReport(`namespace ${namespace.name}`, labelNotes);
   return {
-    report: results.map(({ report }) => report).join(''),
-    objects: objectsByCluster.length === 0 ? [] : [labelledNamespace, ...objectsByCluster.flat()],
+    report: clusterReports + labelReport,
+    objects: [labelledNamespace, ...objectsByCluster.flat()],
   };
 }
 

@@ -10,6 +10,7 @@ import { discoverConnection } from '../connection.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
 import { buildBudget, readDisruptionBudgets } from './budget.ts';
+import { describePolicyChanges } from './changes.ts';
 import { buildGuardObjects } from './guard-objects.ts';
 import { keepDeletionProtection, proposePolicy } from './policy.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
@@ -71,7 +72,8 @@ export async function proposeProtection(
   const existing = namespace.guards.find(({ name }) => name === existingGuard);
   const kept = keepDeletionProtection(existing);
   const { members, notes: secretNotes } = keepUserSecrets(connection.spec, existing);
-  const objects = buildGuardObjects(cluster, members, { ...policy.spec, ...kept.spec });
+  const proposedPolicy = { ...policy.spec, ...kept.spec };
+  const objects = buildGuardObjects(cluster, members, proposedPolicy);
   const notes = [
     ...connection.notes,
     testResult.message,
@@ -79,6 +81,7 @@ export async function proposeProtection(
     ...warnOfVotersWithoutPod(testResult, policy.size, cluster.members.length),
     ...policy.notes,
     ...kept.notes,
+    ...(existing === undefined ? [] : describePolicyChanges(existing.object, proposedPolicy)),
     ...describeUnprotectedClaims(cluster, namespace, cluster.name),
     ...(await describePlacement(cluster, policy.size, nodeCache)),
   ];
@@ -103,7 +106,7 @@ function describeUnprotectedClaims(
   ];
 }
 
-/** Where etcd did not answer, its intended `size` has to tell. */
+/** Returns a warning if etcd has more voters than pods. Without an answer from etcd, `size` stands for its voters. */
 function warnOfVotersWithoutPod(result: ConnectionTestResult, size: number, podCount: number): readonly string[] {
   const lacksPods =
     result.kind === 'reached' ? result.voters > podCount : (result.hasVotersWithoutPod ?? size > podCount);

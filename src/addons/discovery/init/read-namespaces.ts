@@ -18,7 +18,8 @@ export interface EtcdNamespace {
   /** The Namespace object; null if it can't be read. */
   readonly object: KubernetesObject | null;
   readonly clusters: readonly DiscoveredCluster[];
-  readonly guards: readonly EtcdGuard[];
+  /** The valid EtcdGuards, each with the object as it is stored. */
+  readonly guards: readonly (EtcdGuard & { readonly object: KubernetesObject })[];
   readonly namespaceData: NamespaceData;
 }
 
@@ -40,7 +41,10 @@ export async function readEtcdNamespaces(api: ApiReader, reader: OptionalReader,
       findMembers(pods, configMaps).some(needsSecrets) ? readSecrets(reader, name) : null,
     ]);
     const namespaceData = { configMaps, secrets };
-    const guards = (guardObjects ?? []).flatMap((storedGuard) => parseGuard(storedGuard).guard ?? []);
+    const guards = (guardObjects ?? []).flatMap((stored) => {
+      const { guard } = parseGuard(stored);
+      return guard === undefined ? [] : [{ ...guard, object: stored }];
+    });
     namespaces.push({
       name,
       object,

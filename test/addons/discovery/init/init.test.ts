@@ -157,6 +157,30 @@ describe('etcd-guard init', () => {
   });
 
   test.each([
+    ['auto', 'from auto to enabled'],
+    ['disabled', 'from disabled to enabled'],
+    ['enabled', undefined],
+  ])('warns if it changes the label of a namespace that is %s', async (value, change) => {
+    const namespace = namespaceObject('default', { 'etcd-guard.io/protect': value });
+    const { exitCode, out, err } = await run(new FakeKubernetes(...buildPods(PLAIN_FLAGS), namespace));
+    expect(/^namespace default\n {2}warning: .* (from \w+ to \w+)\. .*break-glass/m.exec(err)?.[1]).toBe(change);
+    expect({ exitCode, out }).toEqual({ exitCode: 0, out: PROTECTION });
+  });
+
+  test.each([
+    ['a user', {}, []],
+    ['auto-protect', { 'etcd-guard.io/made-by': 'auto-protect' }, ['shutdown from Allow to Deny']],
+  ])('names the policy fields that change in an EtcdGuard that %s made', async (_maker, labels, released) => {
+    const handOff = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
+    const guard = guardObject({ spec: { policy: { handOff, unknown: 'Deny', shutdown: 'Allow', maxRaftLag: 7 } } });
+    const labelled = { ...guard, metadata: { ...guard.metadata, labels } };
+    const { out, err } = await run(new FakeKubernetes(...buildPods(PLAIN_FLAGS), labelled));
+    const changes = err.match(/(?<=changes policy\.).*/g)?.map((text) => text.replace(' of EtcdGuard etcd', ''));
+    expect(changes).toEqual(['unknown from Deny to AllowUntilSeen', ...released]);
+    expect(out).toBe(PROTECTION);
+  });
+
+  test.each([
     ['no EtcdGuard', [], 'etcd'],
     ['it turned off', [guardObject({ spec: { policy: { deletionProtection: false } } })], 'etcd'],
     ['an EtcdGuard of another name', [guardObject({ name: 'other' })], 'other'],
