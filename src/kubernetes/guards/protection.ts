@@ -197,7 +197,7 @@ export function filtersForEtcdPods(scope: WebhookScope, { labels }: NamespaceLab
   return podWebhooks.every(({ matchConditions }) => matchConditions.some(({ name }) => name === LOOKS_LIKE_ETCD));
 }
 
-/** Returns the requests of this namespace that wait for a guard that is down only if `etcd` is in their name. */
+/** Returns the kinds of request that, while etcd-guard is down, are denied only if the object's name has `etcd`. */
 export function listClosedByName(scope: WebhookScope, { labels }: NamespaceLabels): ('evictions' | 'claims')[] {
   const webhooks = scope.webhooks.filter(({ namespaceSelector }) => matchesLabels(namespaceSelector, labels));
   const closed = webhooks.filter(({ failurePolicy }) => failurePolicy !== 'Ignore');

@@ -48,7 +48,8 @@ export function readOption(container: Container, pod: Pod, name: string): Readin
   if (known.kind === 'certain') return known;
   const guesses = traceGuesses(parseCommandLine(nestScripts(words, name), [name]) ?? commands, readInShell, [variable]);
   const candidates = guesses.flatMap((guess) => listValues(guess, name, inherited));
-  // The other options are often set only in a branch, so "not set" must stay a candidate.
+  // Only --data-dir is narrowed to one value. Scripts often set other options in just one branch, so for those
+  // "not set" must stay a candidate.
   return toGuess(
     name === 'data-dir' ? preferSoleValue(candidates, listWrittenValues(container, pod, name)) : candidates,
   );
