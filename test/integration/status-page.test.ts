@@ -157,6 +157,19 @@ describe('the status page in a browser', () => {
     expect(complaints).toEqual([]);
   });
 
+  test('shows on a phone which question each Yes or No answers', async () => {
+    await shared.review(evictionReview('etcd-0', { dryRun: true }));
+    const { page } = await open(shared.url, { viewport: PHONE });
+    for (const name of ['May it be deleted now?', 'Allowed?']) {
+      const header = page.getByRole('columnheader', { name });
+      await header.scrollIntoViewIfNeeded();
+      // Playwright counts a clipped element as visible, so ask what the browser has drawn at that point.
+      const { x = 0, y = 0, width = 0, height = 0 } = (await header.boundingBox()) ?? {};
+      const point = `${x + width / 2}, ${y + height / 2}`;
+      expect(await page.evaluate(`document.elementFromPoint(${point})?.textContent`)).toBe(name);
+    }
+  });
+
   test('shows, announces and counts a new leader without a reload, and keeps the focus', async () => {
     const { page, complaints } = await open(shared.url);
     await waitUntilLive(page);

@@ -133,9 +133,9 @@ th[scope=row]{font-weight:600}
 @media(max-width:38rem){.top{flex-direction:column;align-items:flex-start;gap:.6rem;padding-top:1rem}.top,main,.bottom{padding-left:.8rem;padding-right:.8rem}
 .card{padding:.8rem .9rem}.card header{flex-wrap:wrap;gap:.25rem .75rem}
 .filters label{flex:1 1 100%;justify-content:space-between}.filters input,.filters select{flex:1;max-width:15rem;min-width:0}
-.pods thead,.decisions thead{position:absolute;width:1px;height:1px;overflow:hidden;clip-path:inset(50%)}
 .pods tr,.decisions tr{display:block;border-top:1px solid var(--line);padding:.5rem 0}
-.pods tr:first-child,.decisions tr:first-child{border-top:0}
+.pods thead tr,.decisions thead tr{display:flex;flex-wrap:wrap;gap:0 .4rem;border-top:0}
+thead th:not(:last-child)::after{content:" ·"}
 .pods th,.pods td,.decisions th,.decisions td{display:block;border:0;padding:.1rem 0;width:auto!important;max-width:none!important;min-width:0!important}
 .pods td .role{display:inline}.pods td .health::before{content:" · ";color:var(--dim)}
 .scrolls{padding:.25rem .8rem}}
