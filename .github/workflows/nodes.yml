@@ -43,8 +43,6 @@ jobs:
       - run: npm ci
       - name: Create the cluster
         run: |
-          # The default limits are too low for six kubelets.
-          sudo sysctl fs.inotify.max_user_instances=512 fs.inotify.max_user_watches=524288
           kind create cluster --name nodes --config test/cluster/nodes/kind.yaml --wait 3m
           # kind waits only for the control plane.
           kubectl wait nodes --all --for=condition=Ready --timeout=3m

@@ -9,6 +9,7 @@ import { SCENARIOS as CLUSTER } from '../cluster/operations/scenarios/all.ts';
 import { SCENARIOS as NODES } from '../cluster/nodes/scenarios/all.ts';
 import { SCENARIOS as REPAIRS } from '../cluster/repairs/scenarios/all.ts';
 import { ROOT } from './manifests.ts';
+import { readReachedFiles } from './reached-files.ts';
 
 const FOLDER = join(ROOT, '.github/workflows');
 
@@ -89,6 +90,10 @@ describe.each(workflows)('the workflow $file', ({ text, steps, runs, permissions
     }
   });
 
+  test("does not replace the runner's inotify limits, which are high enough for kind", () => {
+    expect(runs.filter((run) => run.includes('fs.inotify'))).toEqual([]);
+  });
+
   test('grants only read permissions at the workflow level', () => {
     expect(Object.values(permissions).filter((right) => right !== 'read')).toEqual([]);
   });
@@ -122,6 +127,22 @@ describe('the workflows', () => {
     expect(runs.filter((run) => /\bnp[mx] /.test(run))).toEqual([]);
     const publishes = npm?.steps.flatMap(({ run = '' }) => run.match(/^\s*npm .*$/gm) ?? []);
     expect(publishes).toEqual([expect.stringContaining('npm publish --ignore-scripts ')]);
+  });
+});
+
+describe("a job's checkout", () => {
+  /** Matches code that reads other commits than the current one, or that runs vitest, whose tests do. */
+  const USES_HISTORY = /\bgit\b.{0,20}\b(archive|describe|rev-list|show|tag|worktree)\b|\bvitest (run|list)\b/;
+  const jobs = workflows.flatMap(({ file, jobs: byName }) =>
+    Object.entries(byName).map(([name, { steps }]) => ({ id: `${file}: ${name}`, steps })),
+  );
+
+  test.each(jobs)('has the history in $id if, and only if, a step needs it', ({ steps }) => {
+    const commands = steps.map(({ run = '' }) => run).join('\n');
+    const sources = [['its commands', commands] as const, ...readReachedFiles(commands)];
+    const users = sources.filter(([, code]) => USES_HISTORY.test(code)).map(([file]) => file);
+    const hasHistory = steps.some((step) => step.with['fetch-depth'] === 0);
+    expect({ users, hasHistory }).toEqual({ users, hasHistory: users.length > 0 });
   });
 });
 
