@@ -11,9 +11,13 @@ on:
       - .github/workflows/e2e-minikube.yml
       - Dockerfile
       - deploy/**
+      - docs/certificates.md
+      - docs/metrics.md
+      - docs/observability.md
       - docs/releases.md
       - docs/repair.md
       - docs/replace-member.md
+      - docs/security.md
       - docs/tutorial.md
       - package-lock.json
       - scripts/e2e-cluster.sh
@@ -91,6 +95,8 @@ jobs:
             cluster: guard-rollout missing-image certificate guard-down
           - name: auto-protect
             cluster: auto-protect-tls opt-out namespace-label scale-to-zero deletion-protection tutorial
+          - name: hardening
+            cluster: observing own-certificate hardening
           - name: judge
             cluster: judge
           - name: repairs 1

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
+import { parse } from 'yaml';
 import { z } from 'zod';
 import { readComponentAccess, listMonitorOperations } from '../deploy/component.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
@@ -90,6 +91,17 @@ describe('docs/security.md and its components', () => {
 
   const readGenerated = (name: string): string => readFileSync(join(directory.path, 'made', name), 'utf8');
 
+  /** Returns the page's scrape job with TLS and the token, as the page changes it for static targets. */
+  function readDocumentedJob(): Readonly<Record<string, unknown>> {
+    const fields = z.record(z.string(), z.unknown());
+    const config = z
+      .object({ scrape_configs: z.tuple([fields]) })
+      .parse(parse(readBlock('docs/metrics.md:scrape-job')));
+    const [{ kubernetes_sd_configs: _discovery, relabel_configs: _relabeling, ...job }] = config.scrape_configs;
+    const files = { CA_FILE: join(directory.path, 'made/tls.crt'), TOKEN_FILE: join(directory.path, 'made/token') };
+    return { ...job, ...fields.parse(parse(readBlock('docs/metrics.md:scrape-auth', files))) };
+  }
+
   test('accept only the client that presents webhooks.crt', async () => {
     const url = `https://${guard.https}/validate?timeout=5s`;
     const certificate = { cert: readGenerated('webhooks.crt'), key: readGenerated('webhooks.key') };
@@ -112,7 +124,7 @@ describe('docs/security.md and its components', () => {
     await expect(fetch(`${guard.url}/healthz`)).rejects.toThrow('fetch failed');
   });
 
-  test("let only a Prometheus with the PodMonitor's settings scrape the metrics", async () => {
+  test("let only a Prometheus with the PodMonitor's settings, or those of docs/metrics.md, scrape the metrics", async () => {
     const { tlsConfig, scheme, authorization } = readMonitorSettings();
     const static_configs = [{ targets: [guard.url.slice('http://'.length)] }];
     const tls_config = {
@@ -128,16 +140,18 @@ describe('docs/security.md and its components', () => {
           authorization: { credentials_file: mounted(getPath(authorization.credentials)) },
           static_configs,
         },
+        { ...readDocumentedJob(), job_name: 'documented', static_configs },
         { job_name: 'stranger', scheme, tls_config, static_configs },
         { job_name: 'by-http', static_configs },
       ],
     });
     try {
-      await prometheus.waitFor('up', (samples) => samples.length === 3);
+      await prometheus.waitFor('up', (samples) => samples.length === 4);
       await prometheus.waitFor('etcdguard_ready == 1');
       const up = await prometheus.query('up');
       expect(Object.fromEntries(up.map(({ labels, value }) => [labels['job'], value]))).toEqual({
         'etcd-guard': 1,
+        documented: 1,
         stranger: 0,
         'by-http': 0,
       });

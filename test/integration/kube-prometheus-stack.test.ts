@@ -1,24 +1,24 @@
 import { execa } from 'execa';
-import { symlink, writeFile } from 'node:fs/promises';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
 import { renderNotes } from '../deploy/chart-notes.ts';
 import { findOnly, parseObjects, render, ROOT, type Manifest } from '../deploy/manifests.ts';
-import { readBlocks, readPage } from '../harness/docs/installation-pages.ts';
+import { listPageBlocks } from '../harness/docs/blocks.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 
-const PAGE = 'docs/metrics.md';
-const [FIND_RELEASE = '', UPGRADE = ''] = readBlocks(PAGE, 'With kube-prometheus-stack').map((block) => block.trim());
+const BLOCKS = listPageBlocks('docs/metrics.md');
 
-/** Returns the first block in that language, without its indentation. */
-function readBlock(language: string): string {
-  const [, indent = '', block = ''] =
-    new RegExp(`^( *)\`\`\`${language}.*\\n([^]*?)^\\1\`\`\`$`, 'm').exec(readPage(PAGE)) ?? [];
-  return block.replaceAll(new RegExp(`^${indent}`, 'gm'), '').trim();
+/** Returns the first block with this name or language. No cluster runs it here, so the test does not name it by its id. */
+function findBlock(key: string): string {
+  return BLOCKS.find(({ name, language }) => name === key || language === key)?.text.trim() ?? '';
 }
+
+const FIND_RELEASE = findBlock('release-name');
+const UPGRADE = findBlock('monitoring');
 
 /** Returns the flags of a Helm command that set values, for kube-prometheus-stack's release of that name. */
 function listSettings(command: string, release: string): readonly string[] {
@@ -32,9 +32,11 @@ async function renderChart(flags: readonly string[]): Promise<readonly Manifest[
 async function renderKustomization(additions: string): Promise<readonly Manifest[]> {
   const directory = await createTemporaryDirectory('kube-prometheus-stack');
   onTestFinished(() => directory.remove());
-  await symlink(ROOT, join(directory.path, 'etcd-guard'));
-  await writeFile(join(directory.path, 'kustomization.yaml'), `resources: [etcd-guard/deploy]\n${additions}`);
-  return render(await findCurrentKubectl(), directory.path);
+  const local = join(directory.path, 'local');
+  await symlink(join(ROOT, 'deploy'), join(directory.path, 'deploy'));
+  await mkdir(local);
+  await writeFile(join(local, 'kustomization.yaml'), `resources: [../deploy]\n${additions}`);
+  return render(await findCurrentKubectl(), local);
 }
 
 function expectToBeSelected(objects: readonly Manifest[], release: string): void {
@@ -63,7 +65,7 @@ test.each(RELEASES)(
 test.each(RELEASES)(
   "the page's kustomization labels the PodMonitor and the rules for the release %s",
   async (release) => {
-    const objects = await renderKustomization(readBlock('yaml').replace('RELEASE', release));
+    const objects = await renderKustomization(findBlock('monitoring-components').replace('RELEASE', release));
     expectToBeSelected(objects, release);
     expect(getSelector(objects)).toEqual(getSelector(await renderKustomization('')));
   },
@@ -78,7 +80,7 @@ test("Helm's notes give the page's commands while the label is missing", async (
 });
 
 test("Helm's notes give the query for denials only if monitoring is on, and in audit mode the one that counts there", async () => {
-  const query = readBlock('promql');
+  const query = findBlock('promql');
   expect(await renderNotes(...listSettings(UPGRADE, 'stack'))).toContain(`\n  ${query}`);
   expect(await renderNotes('--set=monitoring.enabled=true,mode=audit')).toContain('(etcdguard_audited_denials_total)');
   expect(await renderNotes()).not.toMatch(/prometheus/i);

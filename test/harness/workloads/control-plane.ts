@@ -27,7 +27,7 @@ const specSchema = z.looseObject({
 
 /**
  * A control plane whose etcd members are processes, one on each node. That etcd is the API server's store, and is
- * protected with the manifests that `init` prints. The members listen on other addresses than their nodes.
+ * protected with the manifests that `init` prints. By default, the members listen on other addresses than their nodes.
  */
 export class ControlPlane {
   readonly etcd: EtcdCluster;
@@ -48,12 +48,23 @@ export class ControlPlane {
     this.#scheduling = this.#schedule();
   }
 
-  static async start(program: string, firstHost: number, members = 3): Promise<ControlPlane> {
-    const hosts = Array.from({ length: members }, (_, at) => `127.0.0.${firstHost + at}`);
+  static async start(program: string, firstHost: number): Promise<ControlPlane> {
+    const plane = await ControlPlane.startUnprotected(program, firstHost);
+    await plane.#protect(program);
+    return plane;
+  }
+
+  /** Starts it without stand-ins. With `likeKubeadm`, the members listen on port 2379 of their nodes' addresses. */
+  static async startUnprotected(
+    program: string,
+    firstHost: number,
+    { likeKubeadm = false } = {},
+  ): Promise<ControlPlane> {
+    const hosts = [0, 1, 2].map((at) => `127.0.0.${firstHost + at}`);
     const etcd = await startEtcdCluster({
       names: hosts.map((_, at) => `cp-${at + 1}`),
       hosts,
-      clientPort: await findFreePort(hosts[0]),
+      clientPort: likeKubeadm ? 2379 : await findFreePort(hosts[0]),
       clientCertAuth: true,
     });
     const { certFile, keyFile } = await getCertificateFiles(etcd);
@@ -62,10 +73,10 @@ export class ControlPlane {
       args: [`--control-plane-ca=${certFile}`, `--control-plane-cert=${certFile}`, `--control-plane-key=${keyFile}`],
     });
     const { api } = cluster;
-    await api.startControllerManager(['deployment', 'replicaset', 'disruption']);
+    await api.startControllerManager(['deployment', 'replicaset', 'disruption', 'namespace']);
     const kubelets = await Promise.all(
       etcd.members.map(({ name: nodeName }, at) => {
-        const podIP = `127.0.1.${firstHost + at}`;
+        const podIP = `127.0.${likeKubeadm ? 0 : 1}.${firstHost + at}`;
         return startKubelet({ api, nodeName, run: async () => ({ podIP, stop: async () => {} }) });
       }),
     );
@@ -74,9 +85,10 @@ export class ControlPlane {
         metadata: { labels: { [CONTROL_PLANE]: '' } },
       });
     }
-    const plane = new ControlPlane(etcd, cluster, kubelets);
-    await plane.#protect(program);
-    return plane;
+    await api.kubectl('apply', '--validate=false', '-f', join(DEPLOY, 'webhook/40-deployment.yaml'));
+    await api.apply(...etcd.members.map(buildStaticPod));
+    await waitUntilReady(api, ...etcd.members.map(({ name }) => `${KUBE_SYSTEM}/etcd-${name}`));
+    return new ControlPlane(etcd, cluster, kubelets);
   }
 
   /** kubectl drain, which waits for as long as the guard refuses. */
@@ -145,11 +157,6 @@ export class ControlPlane {
 
   async #protect(program: string): Promise<void> {
     const { api } = this.cluster;
-    const deployment = join(DEPLOY, 'webhook/40-deployment.yaml');
-    await api.kubectl('apply', '--validate=false', '-f', deployment);
-    await api.apply(...this.etcd.members.map(buildStaticPod));
-    const paths = this.etcd.members.map(({ name }) => `${KUBE_SYSTEM}/etcd-${name}`);
-    await waitUntilReady(api, ...paths);
     const line = [program, 'init', '-n', 'kube-system', '--kubeconfig', api.kubeconfig];
     this.proposal = await execa(process.execPath, line);
     // The guard runs outside of the cluster here.

@@ -6,6 +6,7 @@ import { DELETIONS } from './deletions.ts';
 import { DISRUPTIONS } from './disruptions.ts';
 import { INJECTION } from './injection.ts';
 import { LIFECYCLE } from './lifecycle.ts';
+import { MANUAL } from './manual.ts';
 import { OTHER_SUITES } from './other-suites.ts';
 import { TLS } from './tls.ts';
 import { TUTORIAL } from './tutorial.ts';
@@ -20,6 +21,7 @@ export const SCENARIOS: readonly Scenario[] = [
   TLS,
   ...AUTO_PROTECT_SCENARIOS,
   DELETION_PROTECTION,
+  ...MANUAL,
   TUTORIAL,
   ...OTHER_SUITES,
 ];

@@ -2,7 +2,9 @@
 import type { V1Secret } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
+import { readBlock } from '../../../harness/docs/blocks.ts';
 import { kubectl } from '../../driver/programs.ts';
+import { Terminal } from '../../driver/terminal.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import {
   awaitGuardReady,
@@ -55,7 +57,7 @@ async function renewCertificate(stage: Stage): Promise<void> {
   const readSecret = async () => (await stage.cluster.request<V1Secret>('GET', path)).data ?? {};
   const old = await readSecret();
   const served = await listExpiries(stage);
-  await stage.cluster.patch(path, { data: { 'ca.key': null } });
+  await new Terminal().paste(readBlock('docs/certificates.md:rotate-ca'));
   await waitUntil('the Secret has a new CA and a new certificate', async () => {
     const data = await readSecret();
     return Boolean(data['ca.key']) && data['tls.crt'] !== old['tls.crt'];

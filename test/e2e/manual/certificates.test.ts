@@ -1,0 +1,132 @@
+// Runs the commands of docs/certificates.md. The scenario own-certificate of test/cluster/operations has the renewals,
+// because they need a kubelet that updates a mounted Secret.
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
+import packageJson from '../../../package.json' with { type: 'json' };
+import { readBlock } from '../../harness/docs/blocks.ts';
+import { CheckoutShell } from '../../harness/docs/checkout-shell.ts';
+import { readPage } from '../../harness/docs/installation-pages.ts';
+import { PROTECTED } from '../../harness/guard/admission-webhook.ts';
+import { GuardedEtcd } from '../../harness/installations/guarded-cluster.ts';
+import { InstalledGuard } from '../../harness/installations/installed-guard.ts';
+import type { HelmMajor } from '../../harness/programs/helm.ts';
+import { requireBinary } from '../../harness/programs/require-binary.ts';
+
+const POLL = { timeout: 90_000, interval: 500 };
+const CHART = 'deploy/chart';
+const REPLACE_CA = readBlock('docs/certificates.md:replace-ca');
+const OWN_CERTIFICATE = readBlock('docs/certificates.md:own-certificate', { CHART });
+
+let cluster: InstalledGuard;
+let shell: CheckoutShell;
+let etcd: GuardedEtcd | undefined;
+
+beforeAll(async () => {
+  requireBinary('openssl');
+  cluster = await InstalledGuard.start({ [packageJson.version]: inject('program') });
+  shell = await CheckoutShell.open(cluster.api, inject('program'));
+});
+
+afterAll(async () => {
+  await etcd?.stop();
+  await cluster?.stop();
+  await shell?.close();
+});
+
+/** Waits until the API server accepts etcd-guard's certificate, and so gets its denial. */
+async function waitForDenial(): Promise<void> {
+  await cluster.waitForRollout();
+  const deleteLeader = async (): Promise<string> => {
+    const leader = await etcd?.etcd.waitForLeader();
+    return (await cluster.api.kubectl('delete', 'pod', leader?.name ?? '', '--dry-run=server')).stderr;
+  };
+  await expect.poll(deleteLeader, POLL).toContain('leads etcd cluster default/etcd');
+}
+
+async function protectEtcd(): Promise<void> {
+  await cluster.waitForRollout();
+  await cluster.api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
+  etcd ??= await GuardedEtcd.start(cluster, { name: 'etcd', firstHost: 211 });
+  await etcd.applyGuard();
+  await waitForDenial();
+}
+
+/** Returns the different caBundles of all webhooks. A webhook without one counts as an empty text. */
+async function listCaBundles(): Promise<readonly string[]> {
+  const template = "'{range .items[*].webhooks[*]}{.clientConfig.caBundle},{end}'";
+  const kinds = 'validatingwebhookconfigurations,mutatingwebhookconfigurations';
+  const text = await shell.paste(`kubectl get ${kinds} -o jsonpath=${template}`);
+  return [...new Set(text.split(',').slice(0, -1))].map((bundle) => atob(bundle).trim());
+}
+
+async function expectNewCa(commands: string, helm?: HelmMajor): Promise<void> {
+  const [old = 'none'] = await listCaBundles();
+  await shell.paste(commands, helm);
+  await waitForDenial();
+  await expect.poll(listCaBundles, POLL).toEqual([expect.stringContaining('BEGIN CERTIFICATE')]);
+  expect((await listCaBundles()).join()).not.toContain(old);
+}
+
+async function expectTrusted(file: string): Promise<void> {
+  await waitForDenial();
+  expect(await listCaBundles()).toEqual([(await shell.read(file)).trim()]);
+}
+
+describe('with kustomize, locks and injection', { timeout: 300_000 }, () => {
+  async function apply(...names: readonly string[]): Promise<void> {
+    const components = ['exclusive-locks', 'injection', ...names].map((name) => `../deploy/webhook/components/${name}`);
+    await shell.write('local/kustomization.yaml', JSON.stringify({ resources: ['../deploy/webhook'], components }));
+    await shell.paste('kubectl apply -k local');
+  }
+
+  beforeAll(async () => {
+    await apply();
+    await protectEtcd();
+  }, 180_000);
+  afterAll(() => shell.paste('scripts/uninstall.sh'), 180_000);
+
+  test('the CA is replaced immediately, and the old one is no longer trusted', async () => {
+    await expectNewCa(REPLACE_CA.replaceAll('DIRECTORY', 'local'));
+  });
+
+  test('all webhooks trust a certificate of your own', async () => {
+    await shell.paste(OWN_CERTIFICATE.split('\n')[0] ?? '');
+    await apply('given-certificate');
+    await shell.paste('kubectl -n etcd-guard rollout status deployment/etcd-guard');
+    await shell.paste(readBlock('docs/certificates.md:patch-ca-bundle', { FILE: 'certificates/ca.crt' }));
+    await expectTrusted('certificates/ca.crt');
+  });
+
+  test('all webhooks trust both CAs while the CA is replaced', async () => {
+    await shell.paste(readBlock('docs/certificates.md:new-ca'));
+    await shell.paste(readBlock('docs/certificates.md:patch-ca-bundle', { FILE: 'both-cas.crt' }));
+    await shell.paste('kubectl apply -k local');
+    await expectTrusted('both-cas.crt');
+  });
+});
+
+describe.each([
+  [3, 3],
+  [3, 4],
+  [4, 4],
+] as const)('installed by Helm %d, and changed by Helm %d', { timeout: 300_000 }, (installer, helm) => {
+  beforeAll(async () => {
+    await shell.paste(readBlock('docs/tutorial.md:install'), installer);
+    await protectEtcd();
+  }, 180_000);
+  afterAll(() => shell.paste('helm uninstall etcd-guard -n etcd-guard\nscripts/uninstall.sh', helm), 180_000);
+
+  test('the CA is replaced immediately, and the old one is no longer trusted', async () => {
+    const [, upgrade = 'false'] = /`(helm upgrade etcd-guard .*?)`/.exec(readPage('docs/certificates.md')) ?? [];
+    const commands = REPLACE_CA.replaceAll(/kubectl apply -k DIRECTORY( --\S+)?/g, upgrade.replace('CHART', CHART));
+    await expectNewCa(commands, helm);
+  });
+
+  test('all webhooks trust a certificate of your own, and then a second CA too', async () => {
+    const forHelm3 = OWN_CERTIFICATE.replaceAll(' --server-side=true --force-conflicts', '');
+    await shell.paste(helm === 3 ? forHelm3 : OWN_CERTIFICATE, helm);
+    await expectTrusted('certificates/ca.crt');
+    await shell.paste(readBlock('docs/certificates.md:new-ca'));
+    await shell.paste(readBlock('docs/certificates.md:ca-bundle', { CHART, FILE: 'both-cas.crt' }), helm);
+    await expectTrusted('both-cas.crt');
+  });
+});

@@ -1,0 +1,89 @@
+// Follows "Client certificates for reviews" in docs/security.md. A temporary directory stands for /etc.
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, inject, onTestFinished, test } from 'vitest';
+import { z } from 'zod';
+import { readBlock } from '../../harness/docs/blocks.ts';
+import { CheckoutShell } from '../../harness/docs/checkout-shell.ts';
+import { PROTECTED } from '../../harness/guard/admission-webhook.ts';
+import { GUARD_USER, GuardedEtcd } from '../../harness/installations/guarded-cluster.ts';
+import { startKubeApiserver, type KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
+import { findFreePort } from '../../harness/network/loopback.ts';
+import { startServiceNetwork } from '../../harness/network/service-network.ts';
+import { ManagedProcess } from '../../harness/processes/managed-process.ts';
+import { createTemporaryDirectory } from '../../harness/processes/reaper.ts';
+import { requireBinary } from '../../harness/programs/require-binary.ts';
+
+const POLL = { timeout: 90_000, interval: 500 };
+const CLIENT_CA = readBlock('docs/security.md:client-ca');
+
+/** Starts a replica with the Deployment's arguments and its ConfigMap, and returns the address for reviews. */
+async function startReplica(api: KubeApiserver, shell: CheckoutShell): Promise<string> {
+  const read = (object: string, path: string) =>
+    shell.paste(`kubectl get ${object} -n etcd-guard -o 'jsonpath={${path}}'`);
+  await shell.write(
+    'etc/etcd-guard/client-ca/ca.crt',
+    await read('configmap/etcd-guard-client-ca', String.raw`.data.ca\.crt`),
+  );
+  const deployed: unknown = JSON.parse(await read('deployment/etcd-guard', '.spec.template.spec.containers[0].args'));
+  const [reviews, metrics] = [`127.0.0.1:${await findFreePort()}`, `127.0.0.1:${await findFreePort()}`];
+  const args = [
+    ...z
+      .array(z.string())
+      .parse(deployed)
+      .filter((arg) => !/^--(?:metrics-)?listen=/.test(arg))
+      .map((arg) => arg.replace('=/etc/', `=${shell.path}/etc/`)),
+    `--kubeconfig=${await api.writeKubeconfig({ user: GUARD_USER })}`,
+    `--listen=${reviews}`,
+    `--metrics-listen=${metrics}`,
+  ];
+  const replica = await ManagedProcess.start(process.execPath, [inject('program'), ...args], {
+    env: { ...process.env, POD_NAMESPACE: 'etcd-guard' },
+    ready: async () => (await fetch(`http://${metrics}/readyz`)).ok,
+    readyTimeoutMs: 60_000,
+  });
+  onTestFinished(() => replica.kill().then(() => undefined));
+  return reviews;
+}
+
+test('only an API server that is set up as the page says gets an answer', { timeout: 300_000 }, async () => {
+  requireBinary('openssl');
+  const directory = await createTemporaryDirectory('admission');
+  const network = await startServiceNetwork();
+  const configuration = join(directory.path, 'admission.yaml');
+  await writeFile(configuration, 'apiVersion: apiserver.config.k8s.io/v1\nkind: AdmissionConfiguration\n');
+  const api = await startKubeApiserver({ args: [...network.args, `--admission-control-config-file=${configuration}`] });
+  const shell = await CheckoutShell.open(api, inject('program'));
+  onTestFinished(async () => {
+    await Promise.all([api.stop(), network.close()]);
+    await Promise.all([shell.close(), directory.remove()]);
+  });
+  await shell.paste('helm install etcd-guard deploy/chart -n etcd-guard --create-namespace');
+  const etcd = await GuardedEtcd.start({ api }, { name: 'etcd', firstHost: 201 });
+  onTestFinished(() => etcd.stop());
+  await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
+  const deleteLeader = async (): Promise<string> =>
+    (await api.kubectl('delete', 'pod', (await etcd.etcd.waitForLeader()).name, '--dry-run=server')).stderr;
+
+  // Step 5 comes too early here, to see the error that the page quotes.
+  await shell.paste(CLIENT_CA);
+  await shell.paste('helm upgrade etcd-guard deploy/chart -n etcd-guard --set clientCertificate.enabled=true');
+  network.endpoints.add(await startReplica(api, shell));
+  await expect.poll(deleteLeader, POLL).toContain('the server has asked for the client to provide credentials');
+
+  const relocate = (text: string): string => text.replaceAll('/etc/', `${shell.path}/etc/`);
+  await writeFile(configuration, relocate(readBlock('docs/security.md:admission-configuration')));
+  await shell.write('etc/kubernetes/webhooks.kubeconfig', relocate(readBlock('docs/security.md:webhooks-kubeconfig')));
+  const mountAndRestart = async (): Promise<void> => {
+    await shell.paste('mkdir -p etc/kubernetes/pki && cp webhooks.crt webhooks.key etc/kubernetes/pki');
+    await api.restart();
+  };
+  await mountAndRestart();
+  await expect.poll(deleteLeader, POLL).toContain('leads etcd cluster default/etcd');
+
+  const first = await shell.read('webhooks.crt');
+  await shell.paste(/^openssl x509 .*\n.*/m.exec(CLIENT_CA)?.[0] ?? 'false');
+  expect(await shell.read('webhooks.crt')).not.toBe(first);
+  await mountAndRestart();
+  await expect.poll(deleteLeader, POLL).toContain('leads etcd cluster default/etcd');
+});

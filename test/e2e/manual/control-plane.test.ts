@@ -1,0 +1,68 @@
+// Runs the commands of docs/control-plane.md. Each test starts from the state that the one above it has left.
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
+import { readBlock } from '../../harness/docs/blocks.ts';
+import { CheckoutShell } from '../../harness/docs/checkout-shell.ts';
+import { ControlPlane } from '../../harness/workloads/control-plane.ts';
+
+const POLL = { timeout: 90_000, interval: 1_000 };
+
+let plane: ControlPlane;
+let shell: CheckoutShell;
+
+beforeAll(async () => {
+  plane = await ControlPlane.startUnprotected(inject('program'), 171, { likeKubeadm: true });
+  shell = await CheckoutShell.open(plane.cluster.api, inject('program'));
+}, 180_000);
+
+afterAll(async () => {
+  await plane?.stop();
+  await shell?.close();
+});
+
+async function expectDrainable(): Promise<void> {
+  await plane.waitUntilWhole();
+  await expect.poll(() => shell.paste(readBlock('docs/control-plane.md:healthy')), POLL).toContain('3/3');
+  const answers = async () => (await shell.paste(readBlock('docs/control-plane.md:check'))).match(/^\S*cp-\d +yes\b/gm);
+  await expect.poll(answers, POLL).toHaveLength(3);
+}
+
+async function expectRemoval(): Promise<void> {
+  await shell.paste(readBlock('docs/control-plane.md:remove'));
+  expect(await shell.paste('kubectl get etcdguards,deployments -A -o name')).toBe('deployment.apps/etcd-guard');
+  expect(await plane.listStandIns()).toEqual([]);
+}
+
+describe('docs/control-plane.md', { timeout: 300_000 }, () => {
+  test("init protects the members, and gives etcd-guard the nodes' certificate, also when it is repeated", async () => {
+    const init = readBlock('docs/control-plane.md:init');
+    await shell.paste(init + init);
+    await expectDrainable();
+    const pod = await shell.paste(
+      "kubectl get deployment/etcd-guard -n etcd-guard -o 'jsonpath={.spec.template.spec}'",
+    );
+    expect(pod.match(/--control-plane-cert=/g)).toHaveLength(1);
+    expect(JSON.parse(pod)).toMatchObject({ nodeSelector: { 'kubernetes.io/os': 'linux' } });
+  });
+
+  test('a drain that skips the stand-in passes, although its eviction is denied', async () => {
+    await plane.etcd.moveLeader('cp-1');
+    await plane.etcd.stopMember('cp-3');
+    expect(await plane.tryEvictionFrom('cp-2')).toContain("Node cp-2 can't be drained yet");
+    expect(await shell.paste(readBlock('docs/control-plane.md:skip-stand-in'))).toContain('node/cp-2 drained');
+    expect(await plane.listStandIns()).toHaveLength(3);
+    await plane.etcd.restartMember('cp-3');
+    await shell.paste('kubectl uncordon cp-2');
+  });
+
+  test('deleting the namespace removes the stand-ins and their EtcdGuard', async () => {
+    await expectRemoval();
+  });
+
+  test('the manifests protect the members without init, and are removed in the same way', async () => {
+    await shell.paste(readBlock('docs/control-plane.md:stand-ins'));
+    await expectDrainable();
+    const budget = "kubectl get pdb -n etcd-control-plane -o 'jsonpath={..expectedPods} {..disruptionsAllowed}'";
+    await expect.poll(() => shell.paste(budget), POLL).toBe('3 1');
+    await expectRemoval();
+  });
+});
