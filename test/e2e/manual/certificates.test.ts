@@ -1,3 +1,4 @@
+/* oxlint-disable vitest/expect-expect -- expectNewCa and expectTrusted have the assertions */
 // Runs the commands of docs/certificates.md. The scenario own-certificate of test/cluster/operations has the renewals,
 // because they need a kubelet that updates a mounted Secret.
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
@@ -71,13 +72,13 @@ async function expectTrusted(file: string): Promise<void> {
   expect(await listCaBundles()).toEqual([(await shell.read(file)).trim()]);
 }
 
-describe('with kustomize, locks and injection', { timeout: 300_000 }, () => {
-  async function apply(...names: readonly string[]): Promise<void> {
-    const components = ['exclusive-locks', 'injection', ...names].map((name) => `../deploy/webhook/components/${name}`);
-    await shell.write('local/kustomization.yaml', JSON.stringify({ resources: ['../deploy/webhook'], components }));
-    await shell.paste('kubectl apply -k local');
-  }
+async function apply(...names: readonly string[]): Promise<void> {
+  const components = ['exclusive-locks', 'injection', ...names].map((name) => `../deploy/webhook/components/${name}`);
+  await shell.write('local/kustomization.yaml', JSON.stringify({ resources: ['../deploy/webhook'], components }));
+  await shell.paste('kubectl apply -k local');
+}
 
+describe('with kustomize, locks and injection', { timeout: 300_000 }, () => {
   beforeAll(async () => {
     await apply();
     await protectEtcd();

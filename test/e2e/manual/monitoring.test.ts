@@ -53,8 +53,9 @@ async function findRelease(): Promise<string> {
 
 /** Returns the objects that this Prometheus selects, as compact JSON. */
 async function readSelected(): Promise<string> {
-  const path = (plural: string) => `/apis/${GROUP}/v1/namespaces/etcd-guard/${plural}?labelSelector=release=stack`;
-  const lists = ['podmonitors', 'prometheusrules'].map((plural) => cluster.api.admin.list(path(plural)));
+  const lists = ['podmonitors', 'prometheusrules'].map((plural) =>
+    cluster.api.admin.list(`/apis/${GROUP}/v1/namespaces/etcd-guard/${plural}?labelSelector=release=stack`),
+  );
   return JSON.stringify((await Promise.all(lists)).flat().map(({ spec }) => spec));
 }
 

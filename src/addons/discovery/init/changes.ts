@@ -7,7 +7,7 @@ import { getField, toRecord, type Json } from '../../../text/json.ts';
 import { PROTECT_LABEL } from '../auto/findings.ts';
 import { RELEASED_POLICY_FIELDS } from '../auto/guard-object.ts';
 import { getLastApplied } from '../last-applied.ts';
-import type { EtcdNamespace } from './read-namespaces.ts';
+import type { EtcdNamespace, ExistingGuard } from './read-namespaces.ts';
 
 /** What the fields mean if they are missing, for those that have no default in the CRD. */
 const IMPLIED_POLICY = { exempt: [], shutdown: 'Deny', deletionProtection: false };
@@ -23,15 +23,16 @@ export function describeLabelChange({ object, guards }: EtcdNamespace): readonly
   ];
 }
 
-/** Returns a note for each policy field of the `live` EtcdGuard that has another value once `proposed` is applied. */
-export function describePolicyChanges(live: KubernetesObject, proposed: Json): readonly string[] {
-  const before = withDefaults(getPolicy(live));
-  const after = withDefaults({ ...getKeptPolicy(live), ...proposed });
+/** Returns a note for each policy field of the existing EtcdGuard that has another value once `proposed` is applied. */
+export function describePolicyChanges(existing: ExistingGuard | undefined, proposed: Json): readonly string[] {
+  if (existing === undefined) return [];
+  const before = withDefaults(getPolicy(existing.object));
+  const after = withDefaults({ ...getKeptPolicy(existing.object), ...proposed });
   return Object.keys(before)
     .filter((field) => !isDeepStrictEqual(before[field], after[field]))
     .map(
       (field) =>
-        `warning: applying this changes policy.${field} of EtcdGuard ${live.metadata.name} from ${formatValue(before[field])} to ${formatValue(after[field])}`,
+        `warning: applying this changes policy.${field} of EtcdGuard ${existing.name} from ${formatValue(before[field])} to ${formatValue(after[field])}`,
     );
 }
 

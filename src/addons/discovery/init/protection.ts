@@ -81,7 +81,7 @@ export async function proposeProtection(
     ...warnOfVotersWithoutPod(testResult, policy.size, cluster.members.length),
     ...policy.notes,
     ...kept.notes,
-    ...(existing === undefined ? [] : describePolicyChanges(existing.object, proposedPolicy)),
+    ...describePolicyChanges(existing, proposedPolicy),
     ...describeUnprotectedClaims(cluster, namespace, cluster.name),
     ...(await describePlacement(cluster, policy.size, nodeCache)),
   ];

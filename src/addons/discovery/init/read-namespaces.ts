@@ -12,14 +12,18 @@ import type { OptionalReader } from '../optional-reader.ts';
 /** Long enough to list all pods of a large Kubernetes cluster. */
 const LIST_TIMEOUT_MS = 60_000;
 
+/** A valid EtcdGuard, with the object as it is stored. */
+export interface ExistingGuard extends EtcdGuard {
+  readonly object: KubernetesObject;
+}
+
 /** What `etcd-guard init` has read about a namespace that may run etcd. */
 export interface EtcdNamespace {
   readonly name: string;
   /** The Namespace object; null if it can't be read. */
   readonly object: KubernetesObject | null;
   readonly clusters: readonly DiscoveredCluster[];
-  /** The valid EtcdGuards, each with the object as it is stored. */
-  readonly guards: readonly (EtcdGuard & { readonly object: KubernetesObject })[];
+  readonly guards: readonly ExistingGuard[];
   readonly namespaceData: NamespaceData;
 }
 

@@ -116,16 +116,19 @@ async function restrictEgress(stage: Stage): Promise<void> {
   assert.match(status.output, /3\/3/);
 }
 
+async function mayTeam(...request: readonly string[]): Promise<boolean> {
+  const { exitCode } = await attempt('kubectl', ['auth', 'can-i', ...request, '--as=someone', '--as-group=etcd-team']);
+  return exitCode === 0;
+}
+
 async function bindRoles(terminal: Terminal): Promise<void> {
-  const mayTeam = async (...request: readonly string[]): Promise<boolean> =>
-    (await attempt('kubectl', ['auth', 'can-i', ...request, '--as=someone', '--as-group=etcd-team'])).exitCode === 0;
   await terminal.paste(readBlock('docs/security.md:roles'));
   await waitUntil('the team may change EtcdGuards', () => mayTeam('patch', 'etcdguards', '-n=etcd'));
   assert.ok(!(await mayTeam('patch', 'etcdguards', '-n=default')), 'the team may write in another namespace');
-  const mayWriteLocks = (): Promise<boolean> => mayTeam('create', 'exclusivelocks.etcd-guard.io', '-n=etcd');
-  assert.ok(!(await mayWriteLocks()), 'the team may write locks without their Role');
+  const writeLocks = ['create', 'exclusivelocks.etcd-guard.io', '-n=etcd'];
+  assert.ok(!(await mayTeam(...writeLocks)), 'the team may write locks without their Role');
   await terminal.paste(readBlock('docs/security.md:lock-role'));
-  await waitUntil('the team may write locks', mayWriteLocks);
+  await waitUntil('the team may write locks', () => mayTeam(...writeLocks));
 }
 
 async function harden(stage: Stage): Promise<void> {
