@@ -1,6 +1,6 @@
 import { describeHowToProtect } from '../decision/messages/deletion-protection.ts';
 import { formatNames } from '../decision/messages/format.ts';
-import { isBreakGlassActive } from '../decision/rules/break-glass.ts';
+import { getBreakGlass, isBreakGlassActive } from '../decision/rules/break-glass.ts';
 import { API_TIMEOUT_MS, onApiError, type KubernetesObject } from '../kubernetes/api/api.ts';
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import { claimsIn } from '../kubernetes/api/resources.ts';
@@ -10,7 +10,6 @@ import {
   listProtectedClaims,
   listRecordedClaims,
 } from '../kubernetes/guards/deletion-protection.ts';
-import { getBreakGlass } from '../kubernetes/members/pod-facts.ts';
 import { findManagingTool } from '../objects/managing-tool.ts';
 import { toSentence } from '../text/sentence.ts';
 import type { GuardSnapshot } from './observation.ts';

@@ -7,7 +7,13 @@ import type { WatchedGuard } from '../kubernetes/guards/watched-guard.ts';
 import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { KubernetesApi, KubernetesObject } from '../kubernetes/api/api.ts';
 import { Informer, type InformerEvents } from '../kubernetes/api/informer.ts';
-import { parseGuard, guardsIn, parseGuardStatus, type GuardStatus } from '../kubernetes/guards/guard-resource.ts';
+import {
+  parseGuard,
+  guardsIn,
+  parseGuardStatus,
+  type EtcdGuard,
+  type GuardStatus,
+} from '../kubernetes/guards/guard-resource.ts';
 import type { KnownGuard } from '../webhook/admission/deletion-queue.ts';
 
 /** The part of an EtcdGuard that the informer caches. It is kept small because there may be thousands of EtcdGuards. */
@@ -56,8 +62,7 @@ export function toCachedGuard(object: KubernetesObject): CachedGuard {
     selector,
     podNames: (guard?.status.members ?? []).flatMap(({ pod }) => pod ?? []),
     mayBeSuperseded: mayBeSuperseded({ object, guard }),
-    ...(guard?.spec.suspend === true && { suspended: true }),
-    policy: { exempt: guard?.spec.policy.exempt ?? [] },
+    ...toKnownGuard(guard),
     autoMade,
     hasSeenQuorumOrIsSuspended: hasSeenQuorumOrIsSuspended({ object }),
     setsDeletionProtection: getDeletionProtection(object) !== undefined,
@@ -65,6 +70,11 @@ export function toCachedGuard(object: KubernetesObject): CachedGuard {
     volumeUids,
     overallHealth,
   };
+}
+
+function toKnownGuard(guard: EtcdGuard | null): KnownGuard {
+  const policy = { exempt: guard?.spec.policy.exempt ?? [] };
+  return guard?.spec.suspend === true ? { policy, suspended: true } : { policy };
 }
 
 /** The cluster needs attention if one of these conditions is False, even if its members are healthy. */
