@@ -15,10 +15,15 @@ import {
 } from '../kubernetes/api/metav1.ts';
 import type { Placement } from './placement.ts';
 import type { CachedGuard } from './watched-guards.ts';
-import type { UnprotectedClaims } from './deletion-protection.ts';
 
 /** A resolved EtcdGuard, with the context needed to compute its conditions. */
 export type GuardWithContext = ResolvedGuard & GuardContext;
+
+/**
+ * Why deletion protection does not keep a claim, by the claim's uid. A `lost` claim is terminating, lost or gone. An
+ * `overridden` claim has an active break-glass annotation.
+ */
+export type UnprotectedClaims = ReadonlyMap<string, 'lost' | 'overridden'>;
 
 interface GuardContext extends Protection {
   /** All guards of its namespace. Any guards of other namespaces in the list are ignored. */

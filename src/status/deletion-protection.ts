@@ -12,13 +12,8 @@ import {
 } from '../kubernetes/guards/deletion-protection.ts';
 import { findManagingTool } from '../objects/managing-tool.ts';
 import { toSentence } from '../text/sentence.ts';
+import type { UnprotectedClaims } from './accepted-condition.ts';
 import type { GuardSnapshot } from './observation.ts';
-
-/**
- * Why deletion protection does not keep a claim, by the claim's uid. A `lost` claim is terminating, lost or gone. An
- * `overridden` claim has an active break-glass annotation.
- */
-export type UnprotectedClaims = ReadonlyMap<string, 'lost' | 'overridden'>;
 
 /** Returns the recorded claims that deletion protection is known not to keep. */
 export async function readLostClaims({ object, snapshot }: ResolvedGuard): Promise<UnprotectedClaims> {

@@ -127,6 +127,13 @@ function changeSpec(spec: Readonly<Record<string, unknown>>): void {
   }));
 }
 
+function putOverriddenClaim(pod: string, durationMs: number): void {
+  const claim = claimObject(`data-${pod}`);
+  const until = new Date(Date.now() + durationMs).toISOString();
+  const annotations = { 'etcd-guard.io/break-glass': 'retained', 'etcd-guard.io/break-glass-until': until };
+  api.put({ ...claim, metadata: { ...claim.metadata, annotations } });
+}
+
 function failReads(plural: string, code: ApiError['code']): void {
   api.fault = (call) => (call.plural === plural ? new ApiError(code, 'it failed') : null);
 }
@@ -512,13 +519,6 @@ describe('PVCs', () => {
   });
 
   describe('with break-glass', () => {
-    function putOverriddenClaim(pod: string, durationMs: number): void {
-      const claim = claimObject(`data-${pod}`);
-      const until = new Date(Date.now() + durationMs).toISOString();
-      const annotations = { 'etcd-guard.io/break-glass': 'retained', 'etcd-guard.io/break-glass-until': until };
-      api.put({ ...claim, metadata: { ...claim.metadata, annotations } });
-    }
-
     test('are not said to be kept by deletion protection until the override expires', async () => {
       changeSpec({ policy: { deletionProtection: true } });
       putOverriddenClaim('etcd-1', 2 * INTERVAL_MS);

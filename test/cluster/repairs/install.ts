@@ -38,7 +38,7 @@ async function installKustomization(etcd: RepairedEtcd, directory: string, varia
   assert.ok(set, `${directory} has no StatefulSet`);
   chooseImage(objects);
   applyVariant(set, variant);
-  if (variant.asRoot) allowRoot(objects);
+  if (variant.pod?.securityContext?.runAsUser === 0) allowRoot(objects);
   if (variant.scripted) await createScripts(etcd);
   await start(etcd, objects);
 }

@@ -11,8 +11,6 @@ export interface Variant {
   readonly scripted?: boolean;
   /** Sets the initial cluster state with a flag instead of a variable. */
   readonly stateByFlag?: boolean;
-  /** Runs etcd as root, under the Pod Security level `baseline`. */
-  readonly asRoot?: boolean;
   readonly env?: Readonly<Record<string, string>>;
   /** Gives each member a second PVC. */
   readonly secondVolume?: { readonly name: string; readonly mountPath: string };
@@ -33,7 +31,6 @@ export function applyVariant(set: V1StatefulSetSpec, variant: Variant): void {
   setEnv(etcd, variant.env ?? {});
   for (const probe of variant.withoutProbes ?? []) delete etcd[probe];
   if (variant.stateByFlag) setStateByFlag(etcd);
-  if (variant.asRoot) pod.securityContext = { runAsUser: 0 };
   if (variant.secondVolume) addVolume(set, etcd, variant.secondVolume);
   if (variant.sidecar) addSidecar(pod, etcd);
   if (variant.scripted) startByScript(pod, etcd);

@@ -56,7 +56,7 @@ export const quota: Scenario = {
   async run(site) {
     const { etcd, restore, page } = site;
     const limit = ['--', '--quota-backend-bytes=4194304'];
-    await install(etcd, { asRoot: true });
+    await install(etcd, { pod: { securityContext: { runAsUser: 0 } } });
     await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'small.db' });
     await writeMegabytes(etcd, 6);
     await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'large.db' });
