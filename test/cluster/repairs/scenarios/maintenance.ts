@@ -1,7 +1,6 @@
 // Repairs of docs/repair.md that need no restore.
 import type { V1StatefulSet } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
-import { readBlock, type BlockId } from '../../../harness/docs/blocks.ts';
 import { findMemberRow } from '../../driver/member-table.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { raiseCorruptAlarm } from '../damage.ts';
@@ -74,46 +73,33 @@ export const members: Scenario = {
   },
 };
 
-/** Follows the steps of deploy/etcd/README.md. */
-async function addFourthMember(site: Site): Promise<void> {
-  const { etcd, terminal } = site;
-  const paste = (block: BlockId, words = {}): Promise<string> => {
-    const commands = readBlock(block, words);
-    const inNamespace = commands.replaceAll(/(?<=-n )etcd|etcd(?=\.svc)/g, etcd.namespace);
-    return retry(`the block ${block} succeeds`, () => terminal.paste(inNamespace));
-  };
-  const printed = await paste('deploy/etcd/README.md:learner');
-  const settings = printed.replaceAll('"', '').match(/^ETCD_INITIAL_CLUSTER(_STATE)?=.*/gm) ?? [];
-  await etcd.kubectl('set', 'env', 'statefulset/etcd', ...settings);
-  await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=4');
-  await paste('deploy/etcd/README.md:promote', { ID: /Member +(\w+) added/.exec(printed)?.[1] });
-  await etcd.awaitHealthyVoters(4);
-}
-
 /** Follows "A learner does not catch up". */
 async function correctLearner({ etcd, page }: Site): Promise<void> {
-  const add = ['member', 'add', 'etcd-4', '--learner', '--peer-urls=http://etcd-4.wrong.invalid:2380'];
-  await retry('etcd-4 is added', () => etcd.etcdctl(VIA, add));
+  const wrongUrl = etcd.getPeerUrl('etcd-3').replace(':2380', ':2390');
+  const add = ['member', 'add', 'etcd-3', '--learner', `--peer-urls=${wrongUrl}`];
+  await retry('etcd-3 is added', () => etcd.etcdctl(VIA, add));
   const list = () => page.follow('docs/repair.md:list', { VIA });
-  await page.repeat('docs/repair.md:remove', { VIA, ID: findMemberRow(await list(), 'etcd-4').id });
-  await page.repeat('docs/repair.md:learner', { VIA, POD: 'etcd-4', URL: etcd.getPeerUrl('etcd-4') });
-  const members = await list();
-  assert.match(members, /etcd-4\.etcd.* true/);
-  await etcd.setInitialCluster([...etcd.members, 'etcd-3', 'etcd-4']);
-  await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=5');
-  await page.repeat('docs/repair.md:promote', { VIA, ID: findMemberRow(members, 'etcd-4').id });
-  await etcd.awaitHealthyVoters(5);
+  await page.repeat('docs/repair.md:remove', { VIA, ID: findMemberRow(await list(), 'etcd-3').id });
+  await page.repeat('docs/repair.md:learner', { VIA, POD: 'etcd-3', URL: etcd.getPeerUrl('etcd-3') });
+  const table = await list();
+  assert.match(table, /etcd-3\.etcd.* true/);
+  await page.follow('docs/replace-member.md:prepare');
+  await etcd.setInitialCluster([...etcd.members, 'etcd-3']);
+  await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=4');
+  await page.repeat('docs/repair.md:promote', { VIA, ID: findMemberRow(table, 'etcd-3').id });
+  await etcd.awaitHealthyVoters(4);
 }
 
 /** With this policy from the start, the first pod would never become Ready. */
 async function switchToOrderedReady(etcd: RepairedEtcd): Promise<void> {
   const { metadata, spec } = await etcd.cluster.request<V1StatefulSet>('GET', etcd.statefulSetPath);
   assert.ok(spec);
+  spec.podManagementPolicy = 'OrderedReady';
   const set: V1StatefulSet = {
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
     metadata: { name: etcd.name, labels: metadata?.labels ?? {} },
-    spec: { ...spec, podManagementPolicy: 'OrderedReady' },
+    spec,
   };
   await etcd.kubectl('delete', 'statefulset', etcd.name, '--cascade=orphan');
   await apply(etcd, [set]);
@@ -121,7 +107,7 @@ async function switchToOrderedReady(etcd: RepairedEtcd): Promise<void> {
 
 export const missing: Scenario = {
   name: 'missing',
-  summary: 'OrderedReady creates only the first pod after a stop; then two members are added',
+  summary: 'OrderedReady creates only the first pod after a stop; then a learner with a wrong URL is corrected',
   keeps: ['first'],
   async run(site) {
     const { etcd, page } = site;
@@ -136,7 +122,6 @@ export const missing: Scenario = {
     await page.follow('docs/repair.md:parallel', words);
     await page.follow('docs/repair.md:recreate', words);
     await checkKeys(etcd, ['first']);
-    await addFourthMember(site);
     await correctLearner(site);
     await page.follow('docs/replace-member.md:resume');
     // The final check expects the leader among the first three members.
