@@ -75,7 +75,7 @@ class Release {
 
   /** Runs blocks of the repair pages, except for their commands that need running pods or an EtcdGuard. */
   async follow(...blocks: readonly BlockId[]): Promise<void> {
-    const commands = blocks.flatMap((block) => readBlock(block).split('&&\n'));
+    const commands = blocks.flatMap((block) => readBlock(block).trimEnd().split('&&\n'));
     await this.paste(commands.filter((command) => !/rollout status|patch etcdguard/.test(command)).join('&&\n'));
   }
 
