@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { DEPLOY, parseObjects } from '../deploy/manifests.ts';
@@ -8,24 +8,20 @@ import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
 import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
+import { fillIn } from '../harness/docs/blocks.ts';
+import { readPage } from '../harness/docs/installation-pages.ts';
+import { listRunbookCommands, listRunbooks } from '../harness/docs/runbook-commands.ts';
 import { RunbookShell } from '../harness/docs/runbook-shell.ts';
 import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 
-const RUNBOOKS = new URL('../../docs/runbooks/', import.meta.url);
-
-/** All kubectl commands in the runbooks' code blocks, with continuation lines joined. */
-const COMMANDS = readdirSync(RUNBOOKS).flatMap((file) => {
-  const text = readFileSync(new URL(file, RUNBOOKS), 'utf8').replaceAll(/ \\\n +/g, ' ');
-  return [...text.matchAll(/^ {4,}(kubectl .*)$/gm)].map(([, line = '']) => [file, line] as const);
-});
-const REFUSED_PAGE = readFileSync(new URL('../refused.md', RUNBOOKS), 'utf8');
+const COMMANDS = listRunbooks().flatMap((file) => listRunbookCommands(file).map((line) => [file, line] as const));
+const REFUSED_PAGE = readPage('docs/refused.md');
 /** The read-only commands of that page. */
 const LOOKS = new Set(REFUSED_PAGE.match(/(?<=`)kubectl (get|describe|logs|exec [^`]+ status) [^`]+/g));
 COMMANDS.push(...Array.from(LOOKS, (line) => ['refused.md', line] as const));
-/** Commands that are destructive, or need a kubelet or cert-manager. */
-const LEFT_OUT =
-  /^kubectl (delete|apply)|^kubectl -n etcd-guard (scale|delete|wait|describe pod|port-forward)|# with cert-manager/;
+/** These need a pod of etcd-guard. The scenario `runbooks` of test/cluster/repairs runs them. */
+const LEFT_OUT = /^kubectl -n etcd-guard (describe pod|exec) /;
 /** Values for the placeholders in the commands. */
 const NAMES: Readonly<Record<string, string>> = {
   NS: 'default',
@@ -35,10 +31,6 @@ const NAMES: Readonly<Record<string, string>> = {
   LEARNER: 'db-0',
   LOCK: 'red',
 };
-
-function fillInNames(line: string): string {
-  return line.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name);
-}
 
 /** Runs the commands that refusals and runbooks recommend. */
 describe('printed advice', { timeout: 180_000 }, () => {
@@ -89,7 +81,7 @@ describe('printed advice', { timeout: 180_000 }, () => {
   }
 
   test.each(COMMANDS.filter(([, command]) => !LEFT_OUT.test(command)))('%s: %s', async (_file, line) => {
-    const command = fillInNames(line);
+    const command = fillIn(line, NAMES);
     const log = cluster.replicas.map((replica) => replica.process.output).join('');
     const { exitCode, stderr } = await shell.run(command, log);
     // grep exits with 1 if the log has no matching line, which is not a failure.
@@ -110,7 +102,7 @@ describe('printed advice', { timeout: 180_000 }, () => {
     await expect(db.etcd.put('key', 'value')).rejects.toThrow('database space exceeded');
     await expect.poll(listGuards, { timeout: 60_000 }).toMatch(/ 3\/3 .* NoSpaceAlarm /);
     for (const [, line] of COMMANDS.filter(([file]) => file === 'EtcdGuardAlarmRaised.md'))
-      await shell.run(fillInNames(line), '');
+      await shell.run(fillIn(line, NAMES), '');
     await db.etcd.put('key', 'value');
     await expect.poll(listGuards, { timeout: 60_000 }).not.toContain('NoSpaceAlarm');
   });

@@ -9,7 +9,8 @@ import { DELETION_PROTECTION, installChart } from '../harness/installations/auto
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
-import { readBlocks, readOffSwitchArguments } from '../harness/docs/installation-pages.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
+import { readOffSwitchArguments } from '../harness/docs/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { until } from '../harness/processes/until.ts';
@@ -438,8 +439,7 @@ describe('while the API server does not know the kind EtcdGuard', { timeout: 180
     }
     for (const path of [unlabelled.namespace, unlabelled.claim]) expect(await tryDryRun(path)).toBe('allowed');
 
-    const [command = ''] = readBlocks('docs/deletion-protection.md', 'While an API server starts');
-    await paste(command, 'kubectl delete');
+    await paste(readBlock('docs/deletion-protection.md:remove-policy-copy'), 'kubectl delete');
     await expect.poll(() => tryDryRun(labelled.namespace), POLL).toBe('allowed');
   });
 });

@@ -5,7 +5,7 @@ import { stringify } from 'yaml';
 import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
 import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
-import { readBlocks } from '../harness/docs/installation-pages.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { RunbookShell } from '../harness/docs/runbook-shell.ts';
 import { headlessService, StatefulEtcd, statefulSet } from '../harness/workloads/stateful-etcd.ts';
@@ -18,16 +18,6 @@ const NAMES: Readonly<Record<string, string>> = {
   RELEASE: 'db',
   REVISION: '1',
 };
-const fillIn = (block: string) => block.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name);
-const [UNINSTALL = ''] = readBlocks('docs/remove-etcd.md', 'Remove an etcd cluster that Helm installed').map(fillIn);
-const DELETE_GUARD = readBlocks('docs/remove-etcd.md', 'Remove the data and the EtcdGuard')
-  .map(fillIn)
-  .filter((block) => block.startsWith('kubectl delete etcdguard'))
-  .join('');
-const [UNDO = ''] = readBlocks('docs/remove-etcd.md', 'Helm uninstall fails with "failed to delete release"').map(
-  fillIn,
-);
-const [UNDO_FOR_FLUX = ''] = readBlocks('docs/gitops.md', 'A HelmRelease').map(fillIn);
 
 let cluster: GuardedCluster;
 let db: StatefulEtcd;
@@ -102,7 +92,7 @@ test('an uninstall that etcd-guard stopped halfway shows in REASON, and the docu
   expect(await listReleased()).toBe('statefulset.apps/db');
   await expect.poll(() => run('kubectl get etcdguards'), POLL).toContain('ServiceMissing');
 
-  await run(UNDO);
+  await run(readBlock('docs/remove-etcd.md:helm-rollback', NAMES));
   expect(await listReleased()).toBe('service/db\nstatefulset.apps/db');
   expect(await run('helm status db')).toContain('STATUS: deployed');
   await expect.poll(readStatus, POLL).not.toMatchObject({ reason: 'ServiceMissing' });
@@ -114,16 +104,16 @@ test('the rollback for Flux undoes a stopped uninstall although helm-controller 
   expect((await paste('helm uninstall db')).stderr).toContain('failed to delete release');
 
   const isHelm3 = (await run('helm version --short')).startsWith('v3.');
-  const commands = isHelm3 ? UNDO_FOR_FLUX.replace(' --force-conflicts', '') : UNDO_FOR_FLUX;
-  await run(commands.replace(/^flux .*$/m, ''));
+  const commands = readBlock('docs/gitops.md:roll-back-release', NAMES);
+  await run(isHelm3 ? commands.replace(' --server-side=true --force-conflicts', '') : commands);
   expect(await listReleased()).toBe('service/db\nstatefulset.apps/db');
   expect(await run('helm status db')).toContain('STATUS: deployed');
 });
 
 test('the documented uninstall leaves nothing', async () => {
-  await run(UNINSTALL);
+  await run(readBlock('docs/remove-etcd.md:helm-uninstall', NAMES));
   expect(await listReleased()).toBe('');
   await expect.poll(listPodUids, POLL).toEqual([]);
-  await run(DELETE_GUARD);
+  await run(readBlock('docs/remove-etcd.md:delete-guard', NAMES));
   expect(await run('kubectl get etcdguards -o name')).toBe('');
 });

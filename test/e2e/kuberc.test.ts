@@ -4,9 +4,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { Kubectl } from '../../src/restore/io/kubectl.ts';
-import { fillIn, readRepairCommands } from '../cluster/driver/terminal.ts';
 import { ROOT } from '../deploy/manifests.ts';
-import { readBlocks } from '../harness/docs/installation-pages.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
@@ -62,6 +61,7 @@ async function paste(commands: string): Promise<string> {
 }
 
 const install = () => paste(`kubectl apply -k ${directory} --force-conflicts`);
+const readReplaceCa = () => readBlock('docs/certificates.md:replace-ca', { DIRECTORY: directory });
 const readReplicas = () => paste('kubectl get deployment etcd-guard -n etcd-guard -o jsonpath={.spec.replicas}');
 const exists = async (object: string) => (await paste(`kubectl get ${object} --ignore-not-found`)) !== '';
 
@@ -137,11 +137,9 @@ describe('uninstall.sh', () => {
 });
 
 describe('pasted commands', () => {
-  const [replaceCa = ''] = readBlocks('docs/certificates.md', 'Replace the CA immediately');
-
   test('keep the CA and the replicas if the deletion of the webhooks is declined', async () => {
     await install();
-    await expect(paste(fillIn(replaceCa, { DIRECTORY: directory }))).rejects.toMatchObject({
+    await expect(paste(readReplaceCa())).rejects.toMatchObject({
       stdout: expect.stringMatching(/deletion is cancelled$/),
     });
     expect(await readReplicas()).toBe('2');
@@ -150,7 +148,7 @@ describe('pasted commands', () => {
   test('bring etcd-guard back after replacing its CA', async () => {
     await paste(`KUBERC=off kubectl delete deployment etcd-guard -n etcd-guard --ignore-not-found`);
     await install();
-    await paste(`yes | { ${fillIn(replaceCa, { DIRECTORY: directory }).trim()}; }`);
+    await paste(`yes | { ${readReplaceCa().trim()}; }`);
     expect(await readReplicas()).toBe('2');
   });
 
@@ -159,9 +157,8 @@ describe('pasted commands', () => {
     const template = { metadata: { labels }, spec: { containers: [{ name: 'etcd', image: 'none' }] } };
     const spec = { serviceName: 'kept', selector: { matchLabels: labels }, template };
     await api.apply({ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: 'kept' }, spec });
-    const blocks = readBlocks('docs/remove-etcd.md', 'Remove the data and the EtcdGuard');
-    const block = blocks.find((text) => text.includes('delete pvc')) ?? '';
-    const commands = fillIn(block.replace('PVC...', 'data-kept-0'), { STATEFULSET: 'kept', NS: 'default' });
+    const block = readBlock('docs/remove-etcd.md:delete-data', { STATEFULSET: 'kept', NS: 'default' });
+    const commands = block.replace('PVC...', 'data-kept-0');
     await expect(paste(commands)).rejects.toMatchObject({ stdout: expect.not.stringContaining('data-kept-0') });
     expect(await paste(`yes | { ${commands.trim()}; }`)).toContain('data-kept-0');
   });
@@ -171,7 +168,7 @@ describe('pasted commands', () => {
     await install();
     const spec = { selector: { matchLabels: { app: 'kept' } } };
     await api.apply({ apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', metadata: { name: 'kept' }, spec });
-    const commands = fillIn(readRepairCommands('authority'), { NAME: 'kept', NS: 'default', PODS: 'kept-0' });
+    const commands = readBlock('docs/repair.md:authority', { NAME: 'kept', NS: 'default', PODS: 'kept-0' });
     await paste(`bash <<'END' || true\n${commands}\nEND`);
     expect(await paste('kubectl get etcdguard kept -o jsonpath={.spec.suspend}')).toBe('false');
   });
@@ -180,8 +177,8 @@ describe('pasted commands', () => {
     await paste(`kubectl apply -f deploy/webhook/components/exclusive-locks/crd.yaml
       kubectl wait --for=condition=Established crd/exclusivelocks.etcd-guard.io
       kubectl label namespace default etcd-guard.io/lock=enabled`);
-    const [block = ''] = readBlocks('docs/locks.md', 'Removing a lock');
-    await paste(`bash <<'END' || true\n${fillIn(block, { NAME: 'kept', NAMESPACE: 'default' })}\nEND`);
+    const block = readBlock('docs/locks.md:remove-own-lock', { NAME: 'kept', NAMESPACE: 'default' });
+    await paste(`bash <<'END' || true\n${block}\nEND`);
     expect(await exists('namespaces -l etcd-guard.io/lock=enabled')).toBe(true);
   });
 
@@ -191,7 +188,7 @@ describe('pasted commands', () => {
     const spec = { selector: { matchLabels: { app: 'found' } } };
     await api.apply({ apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', metadata, spec });
     await paste('kubectl label namespace default etcd-guard.io/protect=auto');
-    const [block = ''] = readBlocks('docs/auto-protect.md', 'Turn auto-protect off');
+    const block = readBlock('docs/auto-protect.md:remove-guards');
     await paste(`{ ${block.trim()}; } || true`);
     expect(await exists('namespaces -l etcd-guard.io/protect=auto')).toBe(true);
     await paste(`yes | { ${block.trim()}; }`);

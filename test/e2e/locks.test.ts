@@ -1,11 +1,12 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { DEFAULT_RESOURCES } from '../../src/addons/locks/cluster/schema.ts';
 import { PROTECTED } from '../harness/guard/admission-webhook.ts';
-import { parseConsoleSteps, listBlocks } from '../harness/docs/console.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
+import { parseConsoleSteps } from '../harness/docs/console.ts';
 import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { KubeError, type KubeClient, type KubeObject } from '../harness/kubernetes/kube-client.ts';
@@ -15,7 +16,6 @@ import { describeOnce, testOnce } from '../harness/runner/once.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
 
-const PAGE = new URL('../../docs/locks.md', import.meta.url);
 const REFUSED = `admission webhook "${LOCK_WEBHOOK}" denied the request: denied by ExclusiveLock `;
 const RED = { aura: 'red' };
 /** The group that RBAC allows everything. */
@@ -211,18 +211,15 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
   });
 
   test('behave exactly as the walkthrough in docs/locks.md shows', async () => {
-    const page = await readFile(PAGE, 'utf8');
     const directory = await createTemporaryDirectory('locks-page');
-    const manifests = listBlocks(page, 'yaml').filter((block) => /^kind:/m.test(block));
-    expect(manifests).toHaveLength(1);
-    await writeFile(join(directory.path, 'lock.yaml'), manifests[0] ?? '');
+    await writeFile(join(directory.path, 'lock.yaml'), readBlock('docs/locks.md:lock'));
     const { api } = cluster;
     const env = {
       KUBECONFIG: api.kubeconfig,
       HOME: directory.path,
       PATH: `${api.binaries}${delimiter}${process.env['PATH'] ?? ''}`,
     };
-    const steps = parseConsoleSteps(page);
+    const steps = parseConsoleSteps(readBlock('docs/locks.md:prepare') + readBlock('docs/locks.md:try-lock'));
     expect(steps.length).toBeGreaterThan(5);
     for (const { command, output } of steps) {
       const options = {

@@ -1,9 +1,10 @@
 import { execa } from 'execa';
-import { delimiter, dirname, join } from 'node:path';
+import { delimiter, dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
 import { ROOT } from '../deploy/manifests.ts';
-import { readBlocks } from '../harness/docs/installation-pages.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
+import { readInlineCode } from '../harness/docs/inline-code.ts';
 import { DELETION_PROTECTION, FAIL_FOR_ETCD, installChart } from '../harness/installations/auto-protected.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
@@ -27,13 +28,12 @@ afterAll(async () => {
   await home?.remove();
 });
 
-/** Runs the commands of a section, and returns their output. */
-async function follow(page: string, heading: string, block = 0): Promise<string> {
-  const commands = readBlocks(page, heading)[block] ?? 'false';
+/** Runs the commands in the checkout, and returns their output. */
+async function paste(commands: string): Promise<string> {
   const programs = [await findHelmBinary(), requireBinary('kubectl', api.binaries)];
   const PATH = [...programs.map((program) => dirname(program)), process.env['PATH']].join(delimiter);
   const env = { PATH, KUBECONFIG: api.kubeconfig, HOME: home.path };
-  const { stdout } = await execa('bash', ['-ec', commands.replace('CHART', join(ROOT, CHART))], { cwd: ROOT, env });
+  const { stdout } = await execa('bash', ['-ec', commands], { cwd: ROOT, env });
   return stdout;
 }
 
@@ -42,7 +42,6 @@ async function countReplicas(): Promise<number> {
 }
 
 describe('a namespace that limits CPU', () => {
-  const SECTION = ['docs/install/platforms.md', 'CPU quotas and LimitRanges'] as const;
   const metadata = { name: 'cpu', namespace: 'etcd-guard' };
 
   test.each([
@@ -58,10 +57,11 @@ describe('a namespace that limits CPU', () => {
       { apiVersion: 'v1', kind, metadata, spec },
     );
     await installChart(api, [FAIL_FOR_ETCD, DELETION_PROTECTION]);
-    await until('the Events name the cause', async () => (await follow(...SECTION)).includes(rejection));
+    const listEvents = readBlock('docs/install/platforms.md:failed-create');
+    await until('the Events name the cause', async () => (await paste(listEvents)).includes(rejection));
     expect(await countReplicas()).toBe(0);
 
-    await follow(...SECTION, 1);
+    await paste(readBlock('docs/install/platforms.md:cpu-limit', { CHART }));
     await until('the pods are created', async () => (await countReplicas()) > 0);
 
     await api.kubectl('delete', OWN, 'deployment/etcd-guard', '--cascade=foreground');
@@ -71,6 +71,7 @@ describe('a namespace that limits CPU', () => {
 
 test("etcd's node can be drained after the documented steps for deleting a cluster", async () => {
   const drain = () => api.kubectl('drain', 'node-a', '--force', '--timeout=20s');
+  const labels = { app: 'etcd' };
   await installChart(api, [FAIL_FOR_ETCD, DELETION_PROTECTION]);
   await api.apply(
     { apiVersion: 'v1', kind: 'Node', metadata: { name: 'node-a' } },
@@ -78,11 +79,12 @@ test("etcd's node can be drained after the documented steps for deleting a clust
     {
       apiVersion: 'v1',
       kind: 'Pod',
-      metadata: { name: 'etcd-0', namespace: 'shop' },
+      metadata: { name: 'etcd-0', namespace: 'shop', labels },
       // Without a grace period, the deletion needs no kubelet.
       spec: { nodeName: 'node-a', terminationGracePeriodSeconds: 0, containers: [{ name: 'etcd', image: 'etcd' }] },
     },
   );
+  await paste('kubectl create pdb etcd -n shop --selector=app=etcd --min-available=1');
   const containerStatuses = [{ name: 'etcd', ready: true, state: { running: {} } }];
   await api.admin.patch('/api/v1/namespaces/shop/pods/etcd-0/status', {
     status: { phase: 'Running', containerStatuses },
@@ -91,7 +93,8 @@ test("etcd's node can be drained after the documented steps for deleting a clust
   await until('the webhook is active', async () => (await tryDeletion()).exitCode !== 0);
   expect((await drain()).stderr).toContain('failed calling webhook');
 
-  await follow('docs/remove-etcd.md', 'Delete a Kubernetes cluster by draining its nodes');
+  await paste(readBlock('docs/remove-etcd.md:uninstall-guard'));
+  await paste(readInlineCode('docs/remove-etcd.md', 'kubectl delete pdb', { PDB: 'etcd', NS: 'shop' }));
   expect(await drain()).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('node/node-a drained') });
   expect((await api.kubectl('get', 'pdb', '--all-namespaces')).stdout).toBe('');
 });

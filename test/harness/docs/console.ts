@@ -4,21 +4,13 @@ export interface ConsoleStep {
   readonly output: string;
 }
 
-/** Every `$ command` with its output in the `console` blocks of a Markdown page, in order. */
-export function parseConsoleSteps(markdown: string): readonly ConsoleStep[] {
-  return listBlocks(markdown, 'console').flatMap((block) =>
-    block
-      .split(/^\$ /m)
-      .slice(1)
-      .map((step) => {
-        const [command = '', ...output] = step.trimEnd().split('\n');
-        return { command, output: output.join('\n') };
-      }),
-  );
-}
-
-/** The contents of all fenced blocks of this language. */
-export function listBlocks(markdown: string, language: string): readonly string[] {
-  const fenced = new RegExp(String.raw`^\`\`\`${language}(?: \S+)?\n(.*?)^\`\`\`$`, 'gms');
-  return [...markdown.matchAll(fenced)].map(([, text]) => text ?? '');
+/** Returns every `$ command` of a `console` block with its output, in order. */
+export function parseConsoleSteps(block: string): readonly ConsoleStep[] {
+  return block
+    .split(/^\$ /m)
+    .slice(1)
+    .map((step) => {
+      const [command = '', ...output] = step.trimEnd().split('\n');
+      return { command, output: output.join('\n') };
+    });
 }

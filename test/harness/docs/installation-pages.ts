@@ -9,7 +9,9 @@ export function readPage(path: string): string {
 
 /** Returns the command that the docs give to switch etcd-guard off. */
 export function readOffSwitch(): string {
-  return readBlocks('docs/guard-down.md', 'Allow deletions meanwhile').join('').trim();
+  const [, command] = /```sh switch-off\n *(.+)/.exec(readPage('docs/guard-down.md')) ?? [];
+  if (command === undefined) throw new Error('docs/guard-down.md has no block switch-off');
+  return command;
 }
 
 /** Returns kubectl's arguments for the off switch. A server without admission policies gets all but the last. */
