@@ -1,0 +1,216 @@
+// The commands of the runbooks, docs/operating.md and related pages that run a program in a pod.
+import type { V1StatefulSet } from '@kubernetes/client-node';
+import assert from 'node:assert/strict';
+import { fillIn, readBlock, type BlockId } from '../../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../../harness/docs/inline-code.ts';
+import { listRunbookCommands, listRunbooks } from '../../../harness/docs/runbook-commands.ts';
+import { findMemberRow } from '../../driver/member-table.ts';
+import { kubectl } from '../../driver/programs.ts';
+import { waitUntil } from '../../driver/wait.ts';
+import { enableAuthentication } from '../access.ts';
+import type { RepairedEtcd } from '../etcd.ts';
+import { install, installWithTls } from '../install.ts';
+import { awaitKeys, checkKeys, writeKeys } from '../keys.ts';
+import { awaitGuarded, settle } from '../protection.ts';
+import { DONE, forceSnapshot } from '../restore.ts';
+import { retry } from '../retry.ts';
+import type { Scenario, Site } from '../scenario.ts';
+
+type Words = Readonly<Record<string, string>>;
+
+/** What each command that a runbook runs in a pod prints for a healthy etcd cluster. */
+const OUTPUTS: Readonly<Record<string, RegExp>> = {
+  'alarm list': /^$/,
+  'alarm disarm': /^$/,
+  'endpoint health': /(\btrue\b[^]*){3}/,
+  'endpoint status --cluster': /(etcd-\d\.etcd[^]*){3}/,
+  'endpoint status -w': /127\.0\.0\.1:2379/,
+  'member list': /(started[^]*){3}/,
+  'etcd-guard status': /\/etcd +etcd-\d +3\/3 /,
+  'etcd-guard init': /kind: EtcdGuard/,
+  readyz: /^ok$/m,
+};
+
+function listExecCommands(): readonly string[] {
+  return [...new Set(listRunbooks().flatMap(listRunbookCommands))].filter((command) => command.includes(' exec '));
+}
+
+function getNames({ namespace, name }: RepairedEtcd): Words {
+  return { NS: namespace, NAME: name, GUARD: name, VIA: 'etcd-0', POD: 'etcd-0' };
+}
+
+function follow({ etcd, terminal }: Site, id: BlockId, words: Words = {}): Promise<string> {
+  return terminal.paste(readBlock(id, { ...getNames(etcd), ...words }));
+}
+
+async function expectOutput({ etcd, terminal }: Site, command: string, words: Words = {}): Promise<void> {
+  const [, expected] = Object.entries(OUTPUTS).find(([text]) => command.includes(text)) ?? [];
+  assert.ok(expected, `OUTPUTS has no entry for ${command}`);
+  const { stdout, output } = await terminal.attempt(fillIn(command, { ...getNames(etcd), ...words }));
+  assert.match(stdout, expected, `${command} has printed:\n${output}`);
+  assert.doesNotMatch(output, /^error/im);
+}
+
+async function findLeader(etcd: RepairedEtcd): Promise<string> {
+  const id = await etcd.readField('etcd-0', ['endpoint', 'status'], 'Leader');
+  const ids = await Promise.all(etcd.members.map((pod) => etcd.readStatus(pod, 'MemberID')));
+  return etcd.members[ids.indexOf(id)] ?? assert.fail('etcd has no leader');
+}
+
+/** Runs the runbooks' etcdctl commands, with these options added. */
+async function runEtcdctl(site: Site, options: readonly string[]): Promise<void> {
+  const { etcd, terminal } = site;
+  const addOptions = (command: string): string => command.replace('etcdctl', () => ['etcdctl', ...options].join(' '));
+  for (const command of listExecCommands().filter((line) => line.includes('etcdctl'))) {
+    await expectOutput(site, addOptions(command));
+  }
+
+  const leader = await findLeader(etcd);
+  const follower = leader === 'etcd-0' ? 'etcd-1' : 'etcd-0';
+  const words = { ...getNames(etcd), LEADER: leader, ID: await etcd.readMemberId(follower) };
+  await terminal.paste(
+    addOptions(readInlineCode('docs/runbooks/EtcdGuardHandOffsFail.md', 'kubectl -n NS exec LEADER', words)),
+  );
+  assert.equal(await findLeader(etcd), follower);
+}
+
+async function runInReplica(site: Site): Promise<void> {
+  const selector = ['-n', 'etcd-guard', '-l', 'app.kubernetes.io/name=etcd-guard'];
+  const replica = { POD: await kubectl('get', 'pods', ...selector, '-o', 'jsonpath={.items[0].metadata.name}') };
+  const commands = [
+    ...listExecCommands().filter((command) => !command.includes('etcdctl')),
+    readBlock('docs/operating.md:status'),
+    readBlock('docs/auto-protect.md:status'),
+    readBlock('docs/guard-down.md:ask-readiness'),
+  ];
+  for (const command of commands) await expectOutput(site, command, replica);
+  assert.match(await follow(site, 'docs/guard-down.md:look'), /Running[^]*"msg":/);
+  for (const command of listRunbookCommands('EtcdGuardReplicaDown.md')) {
+    await site.terminal.paste(fillIn(command, replica));
+  }
+}
+
+async function recreateGuard({ etcd, terminal }: Site): Promise<void> {
+  await etcd.patchGuard({ policy: { deletionProtection: false } });
+  await retry('the EtcdGuard is deleted', () => etcd.kubectl('delete', 'etcdguard', etcd.name));
+  await terminal.paste(readInlineCode('docs/runbooks/EtcdGuardUnguardedPods.md', 'kubectl exec', getNames(etcd)));
+  await awaitGuarded(etcd);
+  await etcd.patchGuard({ policy: { deletionProtection: true } });
+}
+
+export const runbooks: Scenario = {
+  name: 'runbooks',
+  summary: "the runbooks' commands in the pods of etcd and etcd-guard",
+  keeps: ['first'],
+  async run(site) {
+    await install(site.etcd);
+    await runInReplica(site);
+    await runEtcdctl(site, []);
+    await recreateGuard(site);
+  },
+};
+
+export const options: Scenario = {
+  name: 'options',
+  summary: "the runbooks' etcdctl commands with the options for TLS and a password",
+  keeps: ['first'],
+  async run(site) {
+    const { etcd } = site;
+    const password = `it's "$HOME" now`;
+    await installWithTls(etcd, { env: { ETCD_BCRYPT_COST: '4' } });
+    await enableAuthentication(etcd, password);
+    etcd.etcdctlFlags.push(`--user=root:${password}`);
+    await settle(etcd);
+    const login = readBlock('docs/repair.md:login', { NS: etcd.namespace, SECRET: 'etcd-login', KEY: 'password' });
+    await runEtcdctl(site, [readBlock('docs/repair.md:tls').trim(), login.trim()]);
+  },
+};
+
+function awaitVoters(etcd: RepairedEtcd, count: number): Promise<boolean> {
+  return waitUntil(`etcd has ${count} healthy voters`, async () => {
+    const { voters, healthyVoters } = (await etcd.readGuard())?.status ?? {};
+    return voters === count && healthyVoters === count;
+  });
+}
+
+/** Returns the former value of ETCD_INITIAL_CLUSTER. */
+async function addFourthMember(etcd: RepairedEtcd): Promise<string> {
+  const { spec } = await etcd.cluster.request<V1StatefulSet>('GET', etcd.statefulSetPath);
+  const members = spec?.template.spec?.containers[0]?.env?.find(({ name }) => name === 'ETCD_INITIAL_CLUSTER')?.value;
+  assert.ok(members);
+  const url = etcd.getPeerUrl('etcd-3');
+  const settings = [`ETCD_INITIAL_CLUSTER=${members},etcd-3=${url}`, 'ETCD_INITIAL_CLUSTER_STATE=existing'];
+  // The partition spares the other members a restart.
+  await etcd.setStrategy({ rollingUpdate: { partition: 3 } });
+  await etcd.kubectl('set', 'env', 'statefulset/etcd', ...settings);
+  await retry('etcd-3 is added', () => etcd.etcdctl('etcd-0', ['member', 'add', 'etcd-3', `--peer-urls=${url}`]));
+  await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=4');
+  await awaitVoters(etcd, 4);
+  await awaitKeys(etcd, 'etcd-3', 'first');
+  return members;
+}
+
+/** Copies the database into old.db. */
+async function copyDatabase(site: Site, startReader: string): Promise<void> {
+  await site.terminal.paste(startReader);
+  const find = readBlock('docs/deletion-protection.md:find-database', getNames(site.etcd));
+  const { stdout, output } = await site.terminal.attempt(find);
+  const [FILE] = /^\/old\/.+/m.exec(stdout) ?? [];
+  assert.ok(FILE, `the database was not found:\n${output}`);
+  const hashes = (await follow(site, 'docs/deletion-protection.md:copy-database', { FILE })).match(/^[\da-f]{64}/gm);
+  assert.ok(hashes?.length === 2 && hashes[0] === hashes[1], 'the copy has another hash');
+}
+
+/** Gives the files to root, and adds a `lost+found` that the reader may not open. */
+async function giveToRoot(etcd: RepairedEtcd, claimName: string): Promise<void> {
+  const script = 'busybox chown -R 0 /old && busybox install -d -m 700 -o 1 /old/lost+found';
+  const volumeMounts = [{ name: 'old', mountPath: '/old' }];
+  const spec = {
+    restartPolicy: 'Never',
+    containers: [{ name: 'chown', image: 'busybox:1.37-musl', command: ['busybox', 'sh', '-c', script], volumeMounts }],
+    volumes: [{ name: 'old', persistentVolumeClaim: { claimName } }],
+  };
+  await kubectl('label', 'namespace', etcd.namespace, 'pod-security.kubernetes.io/enforce-');
+  await retry('the pod is created', () =>
+    etcd.cluster.request('POST', `${etcd.path}/pods`, { metadata: { name: 'chown' }, spec }),
+  );
+  await waitUntil('root owns the files', () => etcd.pods.get('chown')?.status?.phase === 'Succeeded');
+  await etcd.kubectl('delete', 'pod', 'chown');
+}
+
+async function readUnusedClaim(site: Site, PVC: string): Promise<void> {
+  const { etcd } = site;
+  const readStart = (UID: string): string =>
+    readBlock('docs/deletion-protection.md:start-reader', { NS: etcd.namespace, PVC, UID });
+  await copyDatabase(site, readStart('65532'));
+  await giveToRoot(etcd, PVC);
+  await copyDatabase(site, readStart('0').replace(' runAsNonRoot: true,', ''));
+}
+
+export const shrink: Scenario = {
+  name: 'shrink',
+  summary: 'four members shrink to three, and etcd is restored from the database on the unused PVC',
+  keeps: ['first'],
+  async run(site) {
+    const { etcd, restore } = site;
+    const PVC = 'data-etcd-3';
+    await install(etcd);
+    const members = await addFourthMember(etcd);
+
+    const { id } = findMemberRow(await follow(site, 'docs/operating.md:list-members'), 'etcd-3');
+    // etcd changes its member list only once all members have been connected for five seconds.
+    await retry('etcd-3 is removed', () => follow(site, 'docs/operating.md:remove-member', { ID: id, COUNT: '3' }));
+    await waitUntil('etcd-3 is gone', () => !etcd.pods.has('etcd-3'));
+    await readUnusedClaim(site, PVC);
+    await follow(site, 'docs/operating.md:delete-pvc', { PVC });
+    assert.equal(await etcd.kubectl('get', 'pvc', PVC, '--ignore-not-found'), '');
+    await follow(site, 'docs/operating.md:hold');
+    await etcd.kubectl('set', 'env', 'statefulset/etcd', `ETCD_INITIAL_CLUSTER=${members}`);
+    await follow(site, 'docs/replace-member.md:resume');
+    await awaitVoters(etcd, 3);
+    await checkKeys(etcd, ['first']);
+
+    await writeKeys(etcd, 'undone');
+    await restore.expect(DONE, /old\.db/, forceSnapshot('old.db'));
+  },
+};

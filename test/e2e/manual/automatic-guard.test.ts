@@ -1,0 +1,233 @@
+// Follows the manual's tasks for an etcd cluster that auto-protect covers. Each test starts where the one above it ends.
+import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
+import { readBlock, readShownOutput, fillIn, type BlockId } from '../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../harness/docs/inline-code.ts';
+import { ReaderShell } from '../../harness/docs/reader-shell.ts';
+import { listRunbookCommands } from '../../harness/docs/runbook-commands.ts';
+import { AutoProtected, DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';
+import { INSTALLATION } from '../../harness/operator/manifests.ts';
+import { OperatedEtcd } from '../../harness/operator/operated-etcd.ts';
+import { until } from '../../harness/processes/until.ts';
+import { requireBinary } from '../../harness/programs/require-binary.ts';
+import { startDiscoverableEtcd } from '../../harness/workloads/discoverable-etcd.ts';
+import type { StatefulEtcd } from '../../harness/workloads/stateful-etcd.ts';
+
+const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/etcd';
+const NAMES = { NAME: 'etcd', STATEFULSET: 'etcd', NS: 'default', REASON: 'incident 7' };
+const CLAIMS = 'data-etcd-0 data-etcd-1 data-etcd-2';
+const POLL = { timeout: 120_000, interval: 1_000 };
+const DENIED = 'denied the request';
+
+let cluster: AutoProtected;
+let db: StatefulEtcd;
+let shell: ReaderShell;
+
+beforeAll(async () => {
+  requireBinary('jq');
+  cluster = await AutoProtected.start(inject('program'), {
+    values: [DELETION_PROTECTION],
+    controllers: ['statefulset', 'clusterrole-aggregation'],
+    prepare: (api) => api.apply(...INSTALLATION),
+  });
+  shell = await ReaderShell.open(cluster.api, inject('program'));
+  db = await startDiscoverableEtcd(cluster.api, 101);
+  await waitUntilProtected();
+});
+
+afterAll(async () => {
+  await shell?.close();
+  await db?.stop();
+  await cluster?.stop();
+});
+
+function follow(id: BlockId, values: Readonly<Record<string, string>> = {}): Promise<string> {
+  return shell.paste(readBlock(id, { ...NAMES, ...values }).replace('PVC...', CLAIMS));
+}
+
+const listGuards = () => shell.paste('kubectl get etcdguards');
+const listNames = (kinds: string) => shell.paste(`kubectl get ${kinds} -o name`);
+const tryDeletion = (object: string) => shell.attempt(`kubectl delete ${object} --dry-run=server`);
+const tryLeaderAs = (caller: string) => tryDeletion(`pod etcd-0 --as-group=system:masters ${caller}`);
+const readGuard = () => cluster.api.admin.get(GUARD);
+const patchGuard = (spec: object) => cluster.api.admin.patch(GUARD, { spec });
+
+async function isProtected(): Promise<boolean> {
+  const claims = await follow('docs/deletion-protection.md:list-protected');
+  return claims.includes(CLAIMS.replaceAll(' ', ', ')) && (await tryDeletion('pod etcd-0')).includes('etcd-0 leads');
+}
+
+/** Makes etcd-0 the leader, and waits until etcd-guard protects it and the PVCs. */
+async function waitUntilProtected(): Promise<void> {
+  await db.waitForRollout();
+  await db.etcd.moveLeader('etcd-0');
+  await until('etcd is protected', isProtected, { timeoutMs: POLL.timeout, intervalMs: POLL.interval });
+}
+
+/** Returns the minutes until the time in this annotation of the object. */
+async function readMinutesLeft(path: string, annotation: string): Promise<number> {
+  const { metadata } = await cluster.api.admin.get(path);
+  return Math.ceil((Date.parse(metadata.annotations?.[annotation] ?? '') - Date.now()) / 60_000);
+}
+
+describe('everyday tasks', () => {
+  test('the list of protected PVCs is the one that the page shows', async () => {
+    const id = 'docs/deletion-protection.md:list-protected';
+    expect(await follow(id)).toBe(readShownOutput(id));
+  });
+
+  test("the RoleBinding lets a namespace's admin change an EtcdGuard", async () => {
+    await shell.paste('kubectl create rolebinding admin --clusterrole=admin --user=kim');
+    const patch = () => shell.attempt(`kubectl patch etcdguard etcd --as=kim --type=merge -p '{}'`);
+    await expect.poll(patch, POLL).toContain('cannot patch');
+    await follow('docs/deletion-protection.md:grant-edit', { USER: 'kim' });
+    await expect.poll(patch, POLL).toContain('patched');
+  });
+
+  test('the annotation for frequent checks lasts 15 minutes, and the columns follow a new leader', async () => {
+    await follow('docs/operating.md:watch');
+    expect(await readMinutesLeft(GUARD, 'etcd-guard.io/watch-until')).toBe(15);
+    await db.etcd.moveLeader('etcd-1');
+    await expect.poll(listGuards, POLL).toMatch(/ etcd-1 +3\/3 /);
+  });
+
+  test("break-glass deletes the leader's pod, with the output that the page shows", async () => {
+    expect(await tryDeletion('pod etcd-1')).toContain(DENIED);
+    await follow('docs/operating.md:break-glass', { POD: 'etcd-1' });
+    const id = 'docs/operating.md:delete-pod';
+    const [warning = ''] = readShownOutput(id).split('\n');
+    expect(await follow(id, { POD: 'etcd-1' })).toContain(`${warning}\npod "etcd-1" deleted`);
+    await waitUntilProtected();
+  });
+
+  test.each([
+    ['pod', 'etcd-0', 'pods'],
+    ['pvc', 'data-etcd-0', 'persistentvolumeclaims'],
+  ])('break-glass on a %s that is not deleted expires, and the runbook removes it', async (kind, POD, resource) => {
+    const forKind = (commands: string) => commands.replace('annotate pod', `annotate ${kind}`);
+    await shell.paste(forKind(readBlock('docs/operating.md:break-glass', { ...NAMES, POD })));
+    expect(await tryDeletion(`${kind} ${POD}`)).not.toContain(DENIED);
+    const path = `/api/v1/namespaces/default/${resource}/${POD}`;
+    expect(await readMinutesLeft(path, 'etcd-guard.io/break-glass-until')).toBe(15);
+
+    const [list = '', remove = ''] = listRunbookCommands('EtcdGuardBreakGlassUsed.md').slice(-2);
+    expect(await shell.paste(list)).toBe(`default/${POD}`);
+    await shell.paste(forKind(fillIn(remove, { ...NAMES, POD })));
+    expect(await shell.paste(list)).toBe('');
+    expect(await tryDeletion(`${kind} ${POD}`)).toContain(DENIED);
+  });
+
+  test('a rollout that is held up at the leader finishes after the steps', async () => {
+    const { handOff } = Object((await cluster.api.admin.get(GUARD)).spec?.['policy']);
+    await patchGuard({ policy: { handOff: [] } });
+    await db.etcd.moveLeader('etcd-2');
+    await shell.paste(
+      readInlineCode('docs/runbooks/EtcdGuardInjectionIncomplete.md', 'kubectl -n NS rollout restart', NAMES),
+    );
+    await expect.poll(() => follow('docs/operating.md:describe-rollout'), POLL).toMatch(/RolloutHeld .*etcd-2/);
+    await patchGuard({ policy: { handOff } });
+    await follow('docs/operating.md:retry', { POD: 'etcd-0' });
+    expect(await follow('docs/operating.md:wait-for-rollout')).toContain('3 new pods have been updated');
+    await waitUntilProtected();
+  });
+});
+
+describe('lifting the protection', () => {
+  test('the exemption applies to the listed user and group, and to nobody else', async () => {
+    await shell.save('exempt.yaml', readBlock('docs/lift-protection.md:exempt'));
+    await shell.paste('kubectl patch etcdguard etcd --type=merge --patch-file=exempt.yaml');
+    expect(await tryLeaderAs('--as=system:serviceaccount:operators:etcd-operator')).toContain('"etcd-0" deleted');
+    expect(await tryLeaderAs('--as=kim --as-group=etcd-admins')).toContain('"etcd-0" deleted');
+    expect(await tryLeaderAs('--as=kim')).toContain(DENIED);
+  });
+
+  test("the namespace's label ends the protection, until it has its former value again", async () => {
+    expect(await follow('docs/lift-protection.md:show-label')).toContain('etcd-guard.io/protect=auto');
+    await follow('docs/lift-protection.md:disable-namespace');
+    await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
+    expect(await tryDeletion('pod/etcd-0 pvc/data-etcd-0')).not.toContain(DENIED);
+    await shell.paste('kubectl label namespace default --overwrite etcd-guard.io/protect=auto');
+    await waitUntilProtected();
+  });
+
+  test("the StatefulSet's label removes the EtcdGuard", async () => {
+    await shell.paste(readInlineCode('docs/auto-protect.md', 'kubectl label statefulset', NAMES));
+    await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
+    await shell.paste('kubectl label statefulset etcd etcd-guard.io/protect-');
+    await waitUntilProtected();
+  });
+});
+
+describe('stopping etcd', () => {
+  test('needs no suspension with the policy that auto-protect writes', async () => {
+    expect(await follow('docs/remove-etcd.md:read-policy')).toBe('Allow');
+    expect(await follow('docs/remove-etcd.md:scale-to-zero')).toContain('(policy.shutdown: Allow): etcd stops.');
+    await expect.poll(() => listNames('pods'), POLL).toBe('');
+    await shell.paste('kubectl scale statefulset etcd --replicas=3');
+    await waitUntilProtected();
+  });
+
+  test('by mistake, with a StatefulSet that owns its PVCs, loses no PVC after the steps for the recovery', async () => {
+    const retention = { spec: { persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' } } };
+    await cluster.api.admin.patch('/apis/apps/v1/namespaces/default/statefulsets/etcd', retention);
+    const readClaims = (field: string) => shell.paste(`kubectl get pvc -o jsonpath='{.items[*].metadata.${field}}'`);
+    await expect.poll(() => readClaims('ownerReferences[*].name'), POLL).toBe('etcd etcd etcd');
+    const uids = await readClaims('uid');
+    await shell.paste('kubectl delete statefulset etcd');
+    await expect.poll(() => listNames('pods'), POLL).toBe('');
+
+    await db.apply();
+    await expect.poll(listGuards, POLL).toContain('ClaimOwnerDeleted');
+    await follow('docs/deletion-protection.md:remove-owners');
+    await expect.poll(listGuards, POLL).not.toContain('ClaimOwnerDeleted');
+    await waitUntilProtected();
+    expect(await readClaims('uid')).toBe(uids);
+    expect(await readClaims('deletionTimestamp')).toBe('');
+  });
+});
+
+describe("init's manifests", () => {
+  test('replace the fields that the page lists, and keep the others', async () => {
+    const kept = { exempt: ['kim'], maxRaftLag: 50, deletionProtection: true };
+    const edits = { leader: 'HandOff', handOff: ['kim'], quorum: 'Warn', unknown: 'Deny', shutdown: 'Allow' };
+    await patchGuard({ suspend: true, policy: { ...kept, ...edits } });
+    await follow('docs/protect-your-etcd.md:apply');
+
+    await expect.poll(async () => (await readGuard()).metadata.labels, POLL).toBeUndefined();
+    const { metadata, spec } = await readGuard();
+    expect(metadata).not.toHaveProperty('ownerReferences');
+    expect(spec?.['suspend']).toBe(true);
+    expect(spec?.['policy']).toEqual({
+      ...kept,
+      leader: 'Deny',
+      handOff: ['Evictions', 'Controllers', 'group:system:serviceaccounts'],
+      quorum: 'Enforce',
+      unknown: 'AllowUntilSeen',
+    });
+    expect(await follow('docs/lift-protection.md:show-label')).toContain('etcd-guard.io/protect=enabled');
+  });
+});
+
+describe('removing etcd', () => {
+  test('also removes an automatic EtcdGuard, without a command for it', async () => {
+    await patchGuard({ suspend: false, policy: { deletionProtection: false } });
+    await until('the EtcdGuard is deleted', () => shell.paste('kubectl delete etcdguard etcd'));
+    await waitUntilProtected();
+
+    await follow('docs/remove-etcd.md:scale-to-zero');
+    await expect.poll(() => listNames('pods'), POLL).toBe('');
+    await follow('docs/remove-etcd.md:turn-off-protection');
+    await follow('docs/remove-etcd.md:delete-data');
+    await expect.poll(() => listNames('etcdguards,pvc,statefulsets'), POLL).toBe('');
+    await follow('docs/remove-etcd.md:remove-label');
+    expect(await follow('docs/lift-protection.md:show-label')).not.toContain('etcd-guard.io/protect');
+  });
+});
+
+test("the label on an operator's Service removes the EtcdGuard", async () => {
+  const operated = await OperatedEtcd.start(cluster.api, 'operated', '127.0.47');
+  onTestFinished(() => operated.stop());
+  await operated.create('GarbageCollector');
+  await expect.poll(listGuards, POLL).toMatch(/operated .* 3\/3 /);
+  await shell.paste(readInlineCode('docs/auto-protect.md', 'kubectl label service', { ...NAMES, NAME: 'operated' }));
+  await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
+});
