@@ -162,6 +162,10 @@ export interface TargetForRules {
    * Checked only on a lost node, if the data's location is unknown.
    */
   readonly writesOnlyToClaims?: boolean;
+  /** True if the pod's status shows that no container of any kind has ever run in it. Read with `downCause`. */
+  readonly hasNothingEverRun?: boolean;
+  /** True if the data and the WAL can only be on an emptyDir or in the container. Read with `downCause`. */
+  readonly usesOnlyEmptyDirs?: boolean;
   /** True if the pod is labelled as etcd, whether or not a guard selects it. */
   readonly hasEtcdLabel: boolean;
   /** Set if the pod object is known and nothing in it suggests etcd. */
@@ -174,6 +178,8 @@ export interface TargetFacts extends TargetForRules {
   readonly node?: string;
   /** On a lost node, what `keepsMounts` will be once that node is declared out of service. */
   readonly keepsMountsOnceOff?: boolean;
+  /** True if the pod's status shows that etcd's container has never run. Other containers may have. */
+  readonly hasEtcdNeverRun?: boolean;
 }
 
 /**
@@ -249,6 +255,9 @@ export interface PodFacts extends PodForRules {
   readonly goesForGood?: true;
   /** How the member is configured, for the commands that denials suggest. Absent if no container looks like etcd. */
   readonly setup?: MemberSetup;
+  /** Whether the member's client port serves TLS. Absent if the pod does not show that. */
+  readonly servesTls?: boolean;
+  readonly dataRecord?: VolumeFacts;
 }
 
 /** The member whose data a volume holds, and the raft index that the member last reported. */
@@ -256,6 +265,12 @@ export interface DataRecord {
   readonly member: MemberId;
   readonly clusterId: string;
   readonly raftIndex: bigint;
+}
+
+/** A record with the facts that only messages use. */
+export interface VolumeFacts extends DataRecord {
+  /** Set if the member was missing from the last agreed member list. */
+  readonly isRemoved?: true;
 }
 
 /** An entry of etcd's member list. */

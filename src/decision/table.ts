@@ -41,7 +41,10 @@ export const ROWS: readonly Row[] = [
   { name: 'break-glass', rules: [breakGlass.rule] },
   { name: 'exempt-caller', rules: [exemptCaller.rule] },
   { name: 'ambiguous-guard', rules: [ambiguousGuard.rule] },
-  { name: 'known-down', rules: [knownDown.rule, knownDown.garbageCollectionRule, knownDown.lostNodeRule] },
+  {
+    name: 'known-down',
+    rules: [knownDown.rule, knownDown.neverStartedRule, knownDown.garbageCollectionRule, knownDown.lostNodeRule],
+  },
   { name: 'no-sign-of-etcd', rules: [notAMember.noSignOfEtcd] },
   {
     name: 'unverifiable',

@@ -62,6 +62,7 @@ const volume = {
 export const podSpec = {
   containers: [container],
   initContainers: [container],
+  ephemeralContainers: [{ name: 'string!' }],
   volumes: [volume],
   nodeName: 'string',
   nodeSelector: 'strings',
@@ -85,6 +86,7 @@ const containerState = {
 
 const containerStatus = {
   name: 'string!',
+  containerID: 'string',
   restartCount: 'number',
   state: containerState,
   lastState: containerState,
@@ -110,6 +112,7 @@ const pod = {
     conditions: [condition],
     containerStatuses: [containerStatus],
     initContainerStatuses: [containerStatus],
+    ephemeralContainerStatuses: [containerStatus],
   },
 } as const satisfies Shape<V1Pod>;
 

@@ -41,6 +41,7 @@ const ANNOUNCED: readonly (readonly [command: RegExp, notice: RegExp])[] = [
 /** Commands that change only the etcd cluster or etcd-guard, and delete no data unless etcd-guard allows that. */
 const CONTAINED = [
   /^kubectl (?:delete|annotate) pod /,
+  /^kubectl set image pod\//,
   /^kubectl create --raw \S+\/eviction /,
   /^kubectl (?:patch|delete|annotate) etcdguard /,
   /^kubectl (?:patch|label|set env|rollout restart) statefulset\b/,

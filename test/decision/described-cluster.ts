@@ -4,7 +4,6 @@ import type { MemberSetup } from '../../src/decision/member-setup.ts';
 import type {
   Answer,
   DataRetention,
-  DataRecord,
   DownCause,
   ListedMember,
   OperatorCheck,
@@ -15,6 +14,7 @@ import type {
   Reservation,
   Situation,
   StatefulSetState,
+  VolumeFacts,
 } from '../../src/decision/situation.ts';
 import type { Description, Item } from './dsl.ts';
 import type { Cause } from '../../src/decision/cause.ts';
@@ -181,7 +181,7 @@ function buildOperatorCheck(words: Words): OperatorCheck {
 
 function buildStatefulSet(words: Words): StatefulSetState {
   const range = { name: 'etcd', firstOrdinal: 0, replicas: Number(words.text('replicas')) };
-  return { ...range, ...(words.has('recreating') && { isRecreating: true }) };
+  return { ...range, outdatedPods: words.names('outdated'), ...(words.has('recreating') && { isRecreating: true }) };
 }
 
 function buildObstacle(words: Words): Situation['obstacle'] {
@@ -209,6 +209,9 @@ function buildTarget(words: Words, name: string): Situation['target'] {
     data: buildData(words),
     writesOnlyToClaims: words.has('onlyClaims'),
     keepsMounts: words.has('keepsMounts'),
+    hasNothingEverRun: words.text('neverRan') === 'anything',
+    hasEtcdNeverRun: words.has('neverRan'),
+    usesOnlyEmptyDirs: words.has('emptyDir'),
     hasEtcdLabel: words.has('looksLikeEtcd'),
     ...(words.has('owned') && { customOwner: CUSTOM_OWNER }),
     ...(words.has('setGoes') && { shutDown: true as const }),
@@ -230,6 +233,7 @@ function buildData(words: Words): DataRetention {
   }
   const why = words.text('dataUntold');
   if (why !== null) return { kind: 'unknown', why };
+  if (words.has('ephemeralVolume')) return { kind: 'lost', where: 'on an ephemeral volume' };
   if (words.has('hostPath')) return { kind: 'retained', onHostPath: true };
   return words.has('emptyDir') ? { kind: 'lost', where: 'on an emptyDir' } : { kind: 'retained' };
 }
@@ -280,6 +284,7 @@ function buildPod(words: Words, name: string): PodFacts {
     ...getReadiness(words.getValue('ready', name)),
     ...(words.isListed('recorded', name) && { dataRecord: buildRecord(words, name) }),
     setup: buildSetup(words, name),
+    ...(words.has('https') && { servesTls: words.isListed('https', name) }),
   };
 }
 
@@ -295,9 +300,11 @@ function buildSetup(words: Words, name: string): MemberSetup {
 }
 
 /** Returns what `status.volumes` has for the volume of that pod. */
-function buildRecord(words: Words, pod: string): DataRecord {
+function buildRecord(words: Words, pod: string): VolumeFacts {
   const raftIndex = BigInt(words.getValue('recorded', pod) ?? '0');
-  return { member: getId(pod), clusterId: words.text('recordedCluster') ?? CLUSTER, raftIndex };
+  const record = { member: getId(pod), clusterId: words.text('recordedCluster') ?? CLUSTER, raftIndex };
+  const removed = words.text('recordedMember');
+  return removed === null ? record : { ...record, member: getId(removed), isRemoved: true };
 }
 
 function buildReservations(words: Words, target: string): readonly Reservation[] {
@@ -343,10 +350,14 @@ const CAUSES: Readonly<Record<string, Cause>> = {
   timeout: { kind: 'Timeout', ms: 2000 },
   noRoute: { kind: 'NoRoute' },
   starting: { kind: 'Starting' },
+  noImage: { kind: 'ContainerWaiting', reason: 'ImagePullBackOff' },
   noAddress: { kind: 'NoAddress' },
   cordoned: { kind: 'NodeCordoned' },
   unscheduled: { kind: 'Unscheduled', reason: 'Unschedulable' },
   tls: { kind: 'TlsError', text: 'unknown ca' },
+  plaintext: { kind: 'ClosedAtOnce' },
+  handshake: { kind: 'NotTls' },
+  notGrpc: { kind: 'NotGrpc' },
   expired: { kind: 'CertificateRejected', text: 'certificate expired' },
   login: { kind: 'LoginRejected', text: 'authentication failed' },
   noUser: { kind: 'UserMissing', method: 'Status', user: null },

@@ -8,6 +8,7 @@ import {
   deletedOwnerScenes,
   founderScenes,
   lostNodeScenes,
+  neverStartedScenes,
   scenes,
   smallScenes,
   strandedFounderScenes,
@@ -158,6 +159,22 @@ test('both implementations agree on a lost node beside PVCs that have a deleted 
     { numRuns: countCases(3_000) },
   );
   expect(allowed).toBeGreaterThan(10);
+}, 600_000);
+
+test('both implementations agree on a pod that has never started', () => {
+  const sizes = new Set<number>();
+  fc.assert(
+    fc.property(neverStartedScenes, (scene) => {
+      for (const situation of listStages(scene)) {
+        const real = toComparable(toCore(decide(situation)));
+        const afterStart = decide({ ...situation, target: { ...situation.target, hasNothingEverRun: false } });
+        if (real.kind === 'allow' && afterStart.kind === 'deny') sizes.add(situation.pods.length);
+        expect(real).toEqual(toComparable(decideNaively(situation)));
+      }
+    }),
+    { numRuns: countCases(3_000) },
+  );
+  expect([...sizes]).toEqual(expect.arrayContaining([1, 2, 3, 5]));
 }, 600_000);
 
 function formatTable(seen: ReadonlyMap<string, number>): string {

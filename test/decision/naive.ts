@@ -413,6 +413,7 @@ function judge(o: ObservedSituation, id: Reading, alone: boolean): Core {
     judgeFinished(o, id) ??
     decideWithoutEtcdOrPhase(o.s, id) ??
     judgeKnownDown(o, id) ??
+    judgeNeverStarted(o, id) ??
     judgeLostNode(o, id) ??
     judgeNonMember(o.s, o.guard, o) ??
     (isLastCopy(o, id) ? { kind: 'deny', reason: 'Unverifiable', member: id } : null) ??
@@ -444,6 +445,20 @@ function judgeKnownDown(o: ObservedSituation, id: Reading): Core | null {
   const evidence = o.guard.membersRunOnNodes ? ['NodeOutOfService'] : ['NodeOutOfService', 'ContainersEnded'];
   const mayGo = [isTargetSilent(o), kept, !isVolumeLost(o.s)].every(Boolean) || isLeftByPause(o);
   return evidence.includes(downCause ?? '') && mayGo ? allow(o.s, 'KnownDown', id, 'ifPossible') : null;
+}
+
+/** Clause "A pod that has never started", with a line for each row of its table. */
+function judgeNeverStarted(o: ObservedSituation, id: Reading): Core | null {
+  const { hasNothingEverRun, downCause, data, usesOnlyEmptyDirs } = o.s.target;
+  const conditions = [
+    hasNothingEverRun,
+    downCause === 'ContainersEnded',
+    isTargetSilent(o),
+    !getTargetPod(o.s).dataRecord,
+    usesOnlyEmptyDirs && data.kind === 'lost' && !isVolumeLost(o.s),
+    !o.guard.membersRunOnNodes,
+  ];
+  return conditions.every(Boolean) ? allow(o.s, 'KnownDown', id, 'ifPossible') : null;
 }
 
 /** Clause "A lost node". */

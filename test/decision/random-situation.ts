@@ -166,6 +166,8 @@ const targetSketch = fc.record({
   downCause: weighted([14, null], [1, 'ContainersEnded' as const], [1, 'NodeOutOfService' as const]),
   keepsMounts: fc.boolean(),
   writesOnlyToClaims: fc.boolean(),
+  hasNothingEverRun: fc.boolean(),
+  usesOnlyEmptyDirs: weighted([3, true], [1, false]),
   data: weighted(
     [4, { kind: 'retained' as const }],
     [1, { kind: 'retained' as const, onHostPath: true as const }],
@@ -242,6 +244,21 @@ export const lostNodeScenes = sceneSketches(weighted([3, 3], [1, 5])).map((sketc
     })),
   }),
 );
+
+/** The target is often down on an emptyDir, in a cluster of any size that often has no quorum. */
+export const neverStartedScenes = fc
+  .tuple(sceneSketches(weighted([2, 1], [1, 2], [3, 3], [1, 5])), oneIn(4), oneIn(4), oneIn(4))
+  .map(([sketch, keepsCause, keepsData, keepsMood]) =>
+    buildScene({
+      ...sketch,
+      facts: {
+        ...sketch.facts,
+        ...(!keepsCause && { downCause: 'ContainersEnded' }),
+        ...(!keepsData && { data: { kind: 'lost', where: 'on an emptyDir' } }),
+      },
+      pods: sketch.pods.map((one) => (keepsMood || one.cordoned ? one : { ...one, answer: 'silent' })),
+    }),
+  );
 
 /** Most pods list only themselves, and most of those lead. */
 export const founderScenes = sceneSketches(weighted([1, 2], [3, 3])).map((sketch) =>

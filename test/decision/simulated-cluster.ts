@@ -67,7 +67,7 @@ interface Election {
   readonly by: 'cluster' | 'guard';
 }
 
-const CLUSTER_ID = 'c1d2';
+export const CLUSTER_ID = 'c1d2';
 
 /** A cluster of voters: who is up, who reaches whom, who follows whom. Events are numbered moments. */
 export class SimulatedCluster {

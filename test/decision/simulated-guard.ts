@@ -15,7 +15,7 @@ import type {
   StatusAnswer,
 } from '../../src/decision/situation.ts';
 import type { Allow, HandOffStep } from '../../src/decision/verdict.ts';
-import { isReady, type SeededRandom, type Member, type SimulatedCluster } from './simulated-cluster.ts';
+import { CLUSTER_ID, isReady, type SeededRandom, type Member, type SimulatedCluster } from './simulated-cluster.ts';
 
 /** What the API server would hold in `status.disruptedPods`. */
 export interface LedgerEntry {
@@ -42,6 +42,10 @@ export interface Design {
   readonly rewrite: boolean;
   /** The guard knows whether data outlives its pod. */
   readonly data: boolean;
+  /** A pod in which etcd has run has a record in `status.volumes`. */
+  readonly records: boolean;
+  /** A pod that has never started is reserved like any other. */
+  readonly reservesUnstarted: boolean;
 }
 
 export const FULL_DESIGN: Design = {
@@ -52,6 +56,8 @@ export const FULL_DESIGN: Design = {
   candidates: true,
   rewrite: true,
   data: true,
+  records: true,
+  reservesUnstarted: true,
 };
 
 /** Adverse conditions of a run. */
@@ -64,6 +70,8 @@ export interface Surroundings {
   readonly hangingMembers?: true;
   /** Members keep their data on emptyDirs. */
   readonly onEmptyDirs?: true;
+  /** A pod's status shows whether it has ever started. Now and then all members crash, and a kubelet forgets a start. */
+  readonly showsStarts?: true;
   /** Members keep their data on hostPaths. */
   readonly onHostPaths?: true;
   /** Guards see the mounts of a pod, but not its data directory. Each pod also mounts a PVC. */
@@ -121,6 +129,8 @@ export interface SharedState {
   readonly cutOff: readonly Set<number>[];
   /** Pods whose container does not run, as their status says. */
   readonly containersDown: Set<string>;
+  /** Uids of the pods whose status shows that nothing has ever run in them. */
+  readonly shownUnstarted: Set<string | null>;
   /** Uids of the pods on lost nodes. */
   readonly onLostNodes: Set<string | null>;
   /** Called before a guard, which began to ask etcd at that moment, asks for a move of leadership. */
@@ -213,6 +223,7 @@ export class SimulatedGuard {
       case 'deny':
         return null;
       case 'allow':
+        if (this.#skipsReservation(situation)) return this.#permit(decision, situation);
         return (yield* this.#persistReservation(decision, situation)) ? this.#permit(decision, situation) : 'again';
       case 'ask': {
         const answers = yield* this.#askMembers();
@@ -228,6 +239,10 @@ export class SimulatedGuard {
         if (yield* this.#move(decision)) return 'again';
         return yield* this.#pursue({ ...situation, handOff: this.#handOff });
     }
+  }
+
+  #skipsReservation({ target }: Situation): boolean {
+    return target.hasNothingEverRun === true && !this.#shared.design.reservesUnstarted;
   }
 
   /** The ledger first, then the pods; null if the pod is gone. */
@@ -268,6 +283,7 @@ export class SimulatedGuard {
     const { cluster, surroundings } = this.#shared;
     const risk = { dataAtRisk: 'on its PVC, whose owner is deleted', isKeptFromCollector: true } as const;
     const pods = cluster.podFacts().map((pod) => (surroundings.deletedOwner ? { ...pod, ...risk } : pod));
+    if (surroundings.showsStarts) return pods.map((pod) => this.#withRecord(pod));
     if (surroundings.slowProbes)
       return pods.map((pod) => ({
         ...pod,
@@ -278,6 +294,12 @@ export class SimulatedGuard {
     return pods.map((pod) =>
       isShownReady(cluster.getMember(pod.name), this.#shared) ? { ...pod, ready: true } : { ...pod, unready: true },
     );
+  }
+
+  #withRecord(pod: PodFacts): PodFacts {
+    const { id, empty } = this.#shared.cluster.getMember(pod.name);
+    const dataRecord = { member: id, clusterId: CLUSTER_ID, raftIndex: 100n };
+    return empty || !this.#shared.design.records ? pod : { ...pod, dataRecord };
   }
 
   #dataFacts(): Pick<Situation['target'], 'data' | 'keepsMounts' | 'writesOnlyToClaims'> {
@@ -303,6 +325,8 @@ export class SimulatedGuard {
       breakGlass: null,
       downCause: this.#shared.containersDown.has(target.pod) ? 'ContainersEnded' : null,
       ...this.#dataFacts(),
+      hasNothingEverRun: this.#shared.shownUnstarted.has(target.uid),
+      usesOnlyEmptyDirs: this.#shared.surroundings.onEmptyDirs === true,
       hasEtcdLabel: true,
       ...(this.#shared.onLostNodes.has(target.uid) && { onLostNode: true }),
       ...(this.#shared.nowMs < this.#shared.atZeroUntilMs && { shutDown: true }),

@@ -20,6 +20,8 @@ const SEEDS = {
   clocks: 69,
   data: 3,
   stalled: 4,
+  records: 3,
+  reservesUnstarted: 78,
 } as const;
 const SEARCH = Number(process.env['SIMULATION_SEARCH'] ?? 0);
 
@@ -199,6 +201,29 @@ describe('data that is lost with its pod', () => {
     expect(() => simulate(seed, FULL_DESIGN, surroundings)).not.toThrow();
     expect(() => simulate(seed, blind, surroundings)).toThrow(BrokenError);
   }, 600_000);
+});
+
+describe('a pod that has never started', () => {
+  const surroundings = { ...DEFAULT_SURROUNDINGS, onEmptyDirs: true, showsStarts: true } as const;
+
+  test('is deleted without a quorum, and that costs neither data nor a quorum', () => {
+    const outcomes = seeds(RUNS / 3).map((seed) => simulate(seed, FULL_DESIGN, surroundings));
+    expect(outcomes.filter(({ unstarted }) => unstarted > 0).length).toBeGreaterThan(RUNS / 100);
+  }, 600_000);
+
+  test.each([
+    ['records', /may go with its data/],
+    ['reservesUnstarted', /count no more/],
+  ] as const)(
+    'is not safe to delete without %s',
+    (part, violation) => {
+      const without = { ...FULL_DESIGN, [part]: false };
+      const seed = findViolation(without, SEARCH, surroundings)?.seed ?? SEEDS[part];
+      expect(() => simulate(seed, FULL_DESIGN, surroundings)).not.toThrow();
+      expect(() => simulate(seed, without, surroundings)).toThrow(violation);
+    },
+    600_000,
+  );
 });
 
 /** An entry stands for 120 s, and its own pod may be let go under it for the first 60 of them. */

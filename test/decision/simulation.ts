@@ -19,6 +19,8 @@ export interface Outcome {
   readonly renewed: number;
   /** Pods that went with their data only because etcd had stopped. */
   readonly collected: number;
+  /** Pods that went without a quorum of others, because they had never started. */
+  readonly unstarted: number;
   /** Pods that were let go from a lost node while no member led. */
   readonly freed: number;
   /** Pods that were let go from a lost node, without an answer, beside a second cluster. */
@@ -44,7 +46,8 @@ export class BrokenError extends Error {
  *   still be used or has been and is not made good yet, and those that have been of no use since
  *   before the guard began to ask. What breaks later than that no guard can foresee; or
  * - a dead member may go with its data, though fewer than a quorum of the others have been seen with
- *   theirs since the guard began to ask. Under `shutdown: Allow` the garbage collector may take it,
+ *   theirs since the guard began to ask, and its pod had started before the request.
+ *   Under `shutdown: Allow` the garbage collector may take it,
  *   unless the pod itself, or another that is Ready or within reach, has run during the whole review; or
  * - a member goes unjudged, though some guard has seen a quorum, unless it keeps its data, downtime is
  *   accepted, and it is the only member, or is beside a second cluster and has answered or can take its data from a
@@ -86,10 +89,13 @@ class Simulation {
   readonly #taken = new Set<number>();
   #refusals = 0;
   #collected = 0;
+  #unstarted = 0;
   #freed = 0;
   #moved = 0;
   /** Uids of the pods whose status has shown their container down at some time. */
   readonly #everDown = new Set<string | null>();
+  /** When each pod that was made anew first ran, by uid. Infinity until then. */
+  readonly #firstRunMs = new Map<string | null, number>();
   /** When each pod was last let go whatever the ledger had; kept in runs with shutdowns. */
   readonly #regardlessMs = new Map<string, number>();
 
@@ -111,6 +117,7 @@ class Simulation {
       quorumSeen: surroundings.neverSawQuorum !== true,
       cutOff: [new Set(cutOff), new Set(cutOff)],
       containersDown: new Set(),
+      shownUnstarted: new Set(),
       onLostNodes: new Set(),
       onMove: (to, askedAt) => this.#checkSuccessor(to, askedAt),
       record: (text) => this.#record(text),
@@ -131,7 +138,7 @@ class Simulation {
     const moves = [...this.#cluster.elections.values()].filter(({ by }) => by === 'guard');
     const { resumed, renewed } = this.#shared;
     const counts = { refusals: this.#refusals, collected: this.#collected, freed: this.#freed, moved: this.#moved };
-    return { ...counts, permits, handOffs: moves.length, resumed, renewed, reasons };
+    return { ...counts, unstarted: this.#unstarted, permits, handOffs: moves.length, resumed, renewed, reasons };
   }
 
   #dropWitnesses(): void {
@@ -267,6 +274,10 @@ class Simulation {
       ({ pod, activeAt, empty, index }) => pod !== ask.pod && activeAt >= askedAt && !empty && !this.#taken.has(index),
     );
     if (others.length >= this.#cluster.quorum) return;
+    if (this.#shared.surroundings.showsStarts && (this.#firstRunMs.get(ask.uid) ?? -1) >= ask.startedMs) {
+      this.#unstarted += 1;
+      return;
+    }
     if (hasStopped && ask.byCollector && this.#shared.surroundings.shutdown === 'Allow') {
       this.#collected += 1;
       return;
@@ -364,6 +375,8 @@ class Simulation {
     } else if (member.uid === null) {
       this.#cluster.recreate(member);
       this.#shared.containersDown.add(member.pod);
+      this.#firstRunMs.set(member.uid, Infinity);
+      if (this.#shared.surroundings.showsStarts) this.#shared.shownUnstarted.add(member.uid);
       this.#record(`${member.pod} is made anew`);
     } else {
       this.#restart(member);
@@ -377,6 +390,8 @@ class Simulation {
     member.empty = false;
     member.up = true;
     this.#shared.containersDown.delete(member.pod);
+    this.#shared.shownUnstarted.delete(member.uid);
+    if (this.#firstRunMs.get(member.uid) === Infinity) this.#firstRunMs.set(member.uid, this.#shared.nowMs);
     this.#taken.delete(member.index);
     this.#record(`${member.pod} runs`);
   }
@@ -405,11 +420,20 @@ class Simulation {
   }
 
   #listNodeFaults(member: Member): readonly (() => void)[] {
-    const { lostNodes, stalledDisks } = this.#shared.surroundings;
+    const { lostNodes, stalledDisks, showsStarts } = this.#shared.surroundings;
+    if (showsStarts) return [() => this.#crashAll(), () => this.#forgetStart(member)];
     const stall = () => (member.stalledSince ??= this.#cluster.moment);
     if (stalledDisks) return [stall, stall, stall];
     const lose = () => this.#loseNode([member, this.#random.pick(this.#cluster.members)]);
     return lostNodes ? [lose, lose, () => this.#cutOffFromAll()] : [];
+  }
+
+  /** Its node restarts, and the pod's status begins anew. The emptyDir keeps its data. */
+  #forgetStart(member: Member): void {
+    this.#cluster.stop(member);
+    this.#shared.containersDown.add(member.pod);
+    this.#shared.shownUnstarted.add(member.uid);
+    this.#record(`the kubelet forgets that ${member.pod} has run`);
   }
 
   /** The guards can't reach the node. Its members stop, or run on with the others. */

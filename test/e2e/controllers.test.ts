@@ -1,5 +1,7 @@
 import { execa } from 'execa';
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, onTestFinished, test } from 'vitest';
+import { readBlock } from '../harness/docs/blocks.ts';
+import { RunbookShell } from '../harness/docs/runbook-shell.ts';
 import { REFUSED, PROTECTED } from '../harness/guard/admission-webhook.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
@@ -133,7 +135,10 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       const { metadata } = (await guarded.readPod(first.name)) ?? {};
       expect(metadata).toMatchObject({ name: first.name });
       expect(metadata?.deletionTimestamp).toBeUndefined();
-      await taint(first.name, 'retired=again:NoExecute');
+      const shell = await RunbookShell.open(api, guarded.etcd, inject('program'));
+      onTestFinished(() => shell.close());
+      const again = readBlock('docs/refused.md:taint-again', { NODE: getNode(first.name), KEY: 'retired' });
+      expect(await shell.run(again, '')).toMatchObject({ exitCode: 0 });
       await guarded.waitUntilGone(first.name);
       await taint(first.name, 'retired-');
     });

@@ -8,6 +8,7 @@ import {
 import { findRemainingVoters, getMemberName, type MemberView } from '../../decision/cluster-view.ts';
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import { RESTORE_ADVICE, formatRepairLink } from '../../decision/messages/repair-page.ts';
+import { describeRemovedMember, formatStartEmptyStep } from '../../decision/messages/removed-member.ts';
 import { buildReplaceAdvice, pointToReplacement } from '../../decision/messages/replace-member.ts';
 import { describeSeveralClusters, describeVolumesOfAnotherCluster } from '../../decision/messages/several-clusters.ts';
 import { describeSurplusMembers } from '../../decision/messages/surplus-members.ts';
@@ -129,10 +130,11 @@ const MESSAGES: Readonly<Record<ClaimReason, (evaluation: ClaimEvaluation) => st
         evaluation,
       ),
     },
-  QuorumLost: (evaluation) => ({
-    why: [`${describeClaimData(evaluation)}, which has no leader: this may be the last copy.`],
-    next: withRepair([["bring back the members that don't answer"], RESTORE_ADVICE], evaluation),
-  }),
+  QuorumLost: (evaluation) =>
+    describeClaimOfRemovedMember(evaluation) ?? {
+      why: [`${describeClaimData(evaluation)}, which has no leader: this may be the last copy.`],
+      next: withRepair([["bring back the members that don't answer"], RESTORE_ADVICE], evaluation),
+    },
   QuorumAtRisk: (evaluation) => ({
     why: [`${describeClaimData(evaluation)}, which needs it.`],
     next: withRepair(buildRepairAdvice(evaluation), evaluation),
@@ -234,6 +236,17 @@ function describePausedEtcd(evaluation: ClaimEvaluation): DenialParts | null {
   return {
     why: [why],
     next: [["to delete etcd with its data, delete the operator's resource for it"]],
+  };
+}
+
+/** Describes the denial if etcd has no leader, and the claim's member was removed earlier. Returns null otherwise. */
+function describeClaimOfRemovedMember(evaluation: ClaimEvaluation): DenialParts | null {
+  const { dataRecord, pods, unused } = evaluation.situation.claim;
+  const removed = describeRemovedMember(dataRecord, evaluation.situation);
+  if (removed === null) return null;
+  return {
+    why: [`${describeClaimData(evaluation)}, which has no leader.`, `That data ${removed}.`],
+    next: [[unused ? 'retry once etcd has a leader again' : formatStartEmptyStep(formatNames(pods))]],
   };
 }
 

@@ -25,6 +25,7 @@ import type {
   Reason,
   Situation,
   SituationForRules,
+  VolumeFacts,
 } from '../../decision/situation.ts';
 import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
 import { buildFactsFromName } from '../../kubernetes/members/pod-facts.ts';
@@ -71,6 +72,7 @@ interface ClaimForRules {
 export interface ClaimFacts extends ClaimForRules {
   /** Whether a deleted pod is recreated from an edited template, if known. */
   readonly templateUpdate?: TemplateUpdate | undefined;
+  readonly dataRecord?: VolumeFacts;
 }
 
 /** Everything that a verdict on a claim may depend on. */

@@ -65,6 +65,13 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       `If the member keeps listing members that the others don't list, as can happen after an upgrade to etcd 3.6, replace it (${SEE_REPLACEMENT_STEPS}).`,
     ],
     [
+      '… only some members serve TLS',
+      'A rollout is switching etcd between HTTP and TLS. An EtcdGuard connects to all members in the same way, so no setting reaches them all until the rollout is done.',
+      `Suspend the EtcdGuard. The rollout then continues without checks, and data that does not outlive its pod is lost: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
+      'Run the other two commands in the message. They make the controller retry at once, and resume the EtcdGuard when the rollout is done.',
+      'Auto-protect adopts the new settings. In an EtcdGuard of your own, update spec.members.tls.',
+    ],
+    [
       '… no pod, and StatefulSet NAME … will make none',
       'etcd still lists a member whose pod the StatefulSet no longer creates, usually after a scale-down.',
       `Remove the member with the command in the message, or scale up. See ${formatRepairLink('a-member-will-never-come-back')}.`,
@@ -127,6 +134,13 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       `If their nodes work, but their data is lost permanently, restore etcd from a surviving member or a snapshot with etcd-guard restore: ${formatRepairLink('the-quorum-is-lost')}.`,
     ],
     [
+      '… belongs to a removed member',
+      'A member was removed from etcd and added again, but its pod has started on the old PVC. etcd rejects that data, so the new member never joins. If etcd had only one voter before, it has no quorum without the new member. The deletions are denied because the surviving member could still fail.',
+      `Save a snapshot of the surviving member: ${formatRepairLink('save-a-snapshot')}. You don't need to restore it.`,
+      'Override the denial for the PVC, with the command in its message. Then delete the PVC, whose data is lost: `kubectl delete pvc PVC -n NS --wait=false`.',
+      'Override the denial for the pod too, and delete the pod. The next pod starts on a new PVC. It joins etcd if its template has --initial-cluster-state=existing.',
+    ],
+    [
       '… Its node NODE is not Ready',
       'While etcd has no leader, a pod on a lost node can be deleted, unless its data would stay on that node or etcd may still be running there. The message says which applies.',
       LOST_QUORUM_NODES_STEP,
@@ -141,6 +155,13 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       LOST_QUORUM_NODES_STEP,
       'If the pods are running but none is Ready, read their logs. If a new pod would fix the problem, use break-glass on one pod. Data on a PVC is kept.',
       `If the pods are Ready, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints. That output omits settings that have their default value.`,
+    ],
+    [
+      '… etcd has not started in POD, but its volume may hold data',
+      'A pod in which nothing has ever run can be deleted if its data would be on an emptyDir or in the container. In this pod another container has run, such as an init container that may have restored a snapshot. Or its data is on another kind of volume, or in an unknown place.',
+      'Find out why etcd has not started: `kubectl describe pod POD -n NS`.',
+      'If you need nothing that is on the volume, or the next pod restores it again, correct the pod template and use the override.',
+      'To keep the data, fix the cause in the pod itself, and save a snapshot when etcd runs. If the image is wrong, the message has the command. It omits that command if you have already changed the pod template, because the rollout would delete the pod as soon as it runs. Undo that change first.',
     ],
     [
       '… worked before …',

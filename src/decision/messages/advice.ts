@@ -209,8 +209,17 @@ export function describeDataAtRisk(context: MessageContext): string {
   const { downCause, data } = context.situation.target;
   const isDown = downCause !== null && context.answer?.kind === 'silent';
   if (data.kind === 'retained' || !(isDown || losesVolume(context))) return '';
-  const subject = isDown ? 'It is down, but its' : 'Its';
-  return data.kind === 'lost'
-    ? `${subject} data would be deleted with the pod (${data.where}).`
-    : `${subject} data may be deleted with the pod: ${data.why}.`;
+  const fate =
+    data.kind === 'lost' ? `would be deleted with the pod (${data.where})` : `may be deleted with the pod: ${data.why}`;
+  if (!isDown) return `Its data ${fate}.`;
+  return mayHoldDataBeforeStart(context)
+    ? `etcd has not started in ${context.situation.target.name}, but its volume may hold data, such as a restored snapshot. That data ${fate}.`
+    : `It is down, but its data ${fate}.`;
+}
+
+/** True if etcd has never run in the target, and something else may have put data on its volume. */
+function mayHoldDataBeforeStart(context: MessageContext): boolean {
+  const { target, pods } = context.situation;
+  const hasRecord = pods.some(({ name, dataRecord }) => name === target.name && dataRecord !== undefined);
+  return target.hasEtcdNeverRun === true && !hasRecord && !losesVolume(context);
 }

@@ -15,6 +15,11 @@ export function formatSuspendCommand({ namespace, name }: Pick<Guard, 'namespace
   return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;
 }
 
+/** Returns the command that undoes `formatSuspendCommand`. */
+export function formatResumeCommand({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
+  return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":false}}'`;
+}
+
 /**
  * Returns the command that makes a pod's controller retry a denied deletion now. The controller's backoff
  * grows to 1,000 s, but any change to one of its pods ends the wait. The command annotates the pod and not the pod

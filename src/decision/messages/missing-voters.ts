@@ -17,6 +17,7 @@ import { listElsewhereAdvice } from './out-of-reach.ts';
 import { formatRepairLink } from './repair-page.ts';
 import { buildReplaceAdvice, pointToReplacement } from './replace-member.ts';
 import { describeSurplusMembers } from './surplus-members.ts';
+import { describeTlsSwitch } from './tls-switch.ts';
 import { buildOutdatedPodAdvice, buildUnhealthyAdvice } from './unhealthy-member.ts';
 
 /** A clause that explains why a voter does not count towards the quorum, and the suggested steps. */
@@ -41,6 +42,11 @@ export function describeMissingVoters(context: MessageContext): MissingVoters {
   const members = (context.view?.members ?? []).filter(
     (item) => !item.learner && item.id !== context.memberId && !context.remainingHealthyVoters.includes(item),
   );
+  const tlsSwitch = describeTlsSwitch(context);
+  if (tlsSwitch !== null && members.every(({ pods }) => pods.some((pod) => tlsSwitch.pods.includes(pod)))) {
+    const cause = `only some members serve TLS, so ${formatNames(tlsSwitch.pods)} can't be checked`;
+    return { causes: [cause], next: tlsSwitch.next, isTransient: false };
+  }
   const surplus = describeSurplusMembers(members, context);
   const others = members.filter((member) => !surplus?.members.includes(member));
   const { causes, next, isTransient } = describeVoters(others, context);

@@ -18,6 +18,31 @@ export const rule: Rule = {
   outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),
 };
 
+/**
+ * Allows the deletion of a pod that has no data, because nothing has ever run in it. The pod may start before it is
+ * deleted, so the reservation has to keep other reviews from counting on it.
+ */
+export const neverStartedRule: Rule = {
+  id: 'never-started',
+  reason: 'KnownDown',
+  description:
+    'nothing has ever run in it, its Node is Ready, its data would be on an emptyDir or in its container, its volume has no record, and its member is unreachable',
+  applies: (context) => hasNoData(context) && evaluateAfterQuery(context, ({ answer }) => answer.kind === 'silent'),
+  outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),
+};
+
+function hasNoData(context: RuleContext): boolean {
+  const { target, pods } = context.situation;
+  return [
+    // This cause implies a Ready node, without which the pod's status may be stale.
+    target.downCause === 'ContainersEnded' && isKnownDown(context),
+    target.hasNothingEverRun === true,
+    target.data.kind === 'lost' && target.usesOnlyEmptyDirs === true && !losesVolume(context),
+    // A record shows that etcd has answered from this pod, even if the kubelet has forgotten that.
+    pods.find(({ name }) => name === target.name)?.dataRecord === undefined,
+  ].every(Boolean);
+}
+
 /** Allows the garbage collector to delete the stopped pods of an etcd cluster that its operator has paused. */
 export const garbageCollectionRule: Rule = {
   id: 'collected-after-pause',
@@ -89,6 +114,8 @@ export const messages: RuleMessages = {
     if (downCause === null && mayLeaveLostNode(context)) {
       return `${getTargetName(context)} of ${formatClusterName(context)} may start on another node: its own is not Ready, its member does not answer, and no member is known to lead.`;
     }
+    if (hasNoData(context))
+      return `${getTargetName(context)} of ${formatClusterName(context)} has no data to lose: nothing has ever run in it.`;
     const cause = downCause === null ? '' : `${DOWN_CAUSE_TEXTS[downCause]}, `;
     return `${getTargetName(context)} of ${formatClusterName(context)} is down already (${cause}its member does not answer).`;
   },

@@ -37,6 +37,8 @@ import { describeCause, describeProofFailure } from '../messages/causes.ts';
 import { buildLogAdvice } from '../messages/unhealthy-member.ts';
 import { findOutOfReachAdvice, listElsewhereAdvice } from '../messages/out-of-reach.ts';
 import { findMissingPodsAdvice } from '../messages/missing-pods.ts';
+import { findNotStartedAdvice } from '../messages/not-started.ts';
+import { describeTlsSwitch } from '../messages/tls-switch.ts';
 import { buildObstacleAdvice } from '../messages/obstacle.ts';
 
 /*
@@ -234,15 +236,19 @@ function describeUnreachable(context: MessageContext): PodDenial | null {
   const hasSingleCause = new Set(causes).size === 1;
   const queriedPods = pods.map(({ name, address }) => (address === null ? name : `${name} at ${address}`));
   const cause = hasSingleCause ? causes[0] : 'no member answers';
-  const check = `check etcd's pods. If they run, check port, addresses, tls and auth in spec.members of EtcdGuard ${formatGuardName(context)}`;
   return {
     why: [
       `etcd-guard can't reach ${formatClusterName(context)} (${cause})${formatStaysSuffix(context)}.`,
       describeDataAtRisk(context),
     ],
-    next: [findHangingAdvice(context) ?? findOutOfReachAdvice(context.situation) ?? [check]],
+    next: findNotStartedAdvice(context) ?? [buildUnreachableAdvice(context)],
     details: hasSingleCause ? formatNames(queriedPods) : describeSilentPods(context),
   };
+}
+
+function buildUnreachableAdvice(context: MessageContext): Advice {
+  const check = `check etcd's pods. If they run, check port, addresses, tls and auth in spec.members of EtcdGuard ${formatGuardName(context)}`;
+  return findHangingAdvice(context) ?? findOutOfReachAdvice(context.situation) ?? [check];
 }
 
 function formatStaysSuffix({ situation: { isAuditMode, target } }: MessageContext): string {
@@ -257,10 +263,10 @@ function findHangingAdvice(context: MessageContext): Advice | null {
   return isHangingWithData(context) ? buildLogAdvice(text, getTargetName(context), context) : null;
 }
 
-/** Replaces the advice if there is no member list because members reject etcd-guard's certificate or login. */
+/** Replaces the advice if there is no member list because members reject etcd-guard's TLS settings or login. */
 function withCredentialsAdvice(denial: PodDenial, context: MessageContext): PodDenial {
   const isMemberListMissing = context.view?.memberListState === 'no-quorum' && context.situation.obstacle === null;
-  const change = isMemberListMissing ? describeChangedCredentials(context) : null;
+  const change = isMemberListMissing ? (describeTlsSwitch(context) ?? describeChangedCredentials(context)) : null;
   return change === null ? denial : { ...denial, why: [...denial.why, change.why], next: change.next };
 }
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Answer, DataRecord } from '../../decision/situation.ts';
+import type { Answer, VolumeFacts } from '../../decision/situation.ts';
 import { onApiError, type ApiGetter } from '../api/api.ts';
 import { claimsIn } from '../api/resources.ts';
 import { getDataRetention } from '../members/data-retention.ts';
@@ -39,12 +39,12 @@ export function parseVolumeRecords(guard: unknown): VolumeRecords {
   );
 }
 
-export function toDataRecord({ member, clusterId, raftIndex }: VolumeRecord): DataRecord {
-  return { member, clusterId, raftIndex: BigInt(raftIndex) };
+export function toDataRecord({ member, clusterId, raftIndex, removed }: VolumeRecord): VolumeFacts {
+  return { member, clusterId, raftIndex: BigInt(raftIndex), ...(removed === true && { isRemoved: true }) };
 }
 
 /** Returns the record of the volume that holds the pod's data, or null. */
-export function findPodRecord(records: VolumeRecords, pod: LivePod, port: number): DataRecord | null {
+export function findPodRecord(records: VolumeRecords, pod: LivePod, port: number): VolumeFacts | null {
   const podRecords = Object.entries(records).filter(([, record]) => record.pod === pod.name);
   const entry =
     podRecords.find(([uid]) => uid === pod.uid) ??

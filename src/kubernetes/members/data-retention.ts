@@ -46,6 +46,16 @@ export function getVerifiedDataRetention(pod: PodSnapshot, memberPort: number): 
   return { kind: 'unknown', why, ...(retention.inContainer && { inContainer: true }) };
 }
 
+/**
+ * True if the data and the WAL can only be on an emptyDir or in the container, which both start empty. Other volumes that
+ * are deleted with the pod may start with data, such as that of a volume snapshot.
+ */
+export function usesOnlyEmptyDirs(pod: PodSnapshot, memberPort: number): boolean {
+  const named = getEtcdContainers(pod, memberPort).flatMap((one) => findDataMounts(one, pod.containers) ?? []);
+  const possible = listDataMounts(pod, memberPort).filter(({ readOnly }) => !readOnly);
+  return [...named, ...possible].every(({ volume }) => 'emptyDir' in volume.definition);
+}
+
 /** True if the data may be on a volume that outlives the pod, but the pod does not show its directory. */
 export function hasUnknownDirectory(pod: PodSnapshot, memberPort: number): boolean {
   return getEtcdContainers(pod, memberPort).some((container) => {

@@ -115,6 +115,7 @@ export function getPodFacts(pod: LivePod, spec: GuardSpec): PodFacts {
     ...getLifecycleFacts(pod),
     ...(spec.members.runOn === 'Nodes' && pod.phase !== 'Running' && { pending: true }),
     ...getSetupFacts(pod, port),
+    ...getTlsFacts(pod, port),
   };
 }
 
@@ -126,6 +127,16 @@ function getLifecycleFacts(pod: LivePod): Partial<PodFacts> {
     ...(isUnready(pod) && { unready: true }),
     ...(pod.terminating && !hasController(pod) && { goesForGood: true }),
   };
+}
+
+/** Only listeners that can be reached from outside the pod count. With a config file, etcd ignores its flags. */
+function getTlsFacts(pod: LivePod, port: number): Pick<PodFacts, 'servesTls'> {
+  const urls = getEtcdContainers(pod, port)
+    .flatMap(({ etcd }) => (etcd.configFile === null && etcd.listenClientUrls?.split(',')) || [])
+    .filter((url) => parsePorts(url).includes(port) && !isLoopback(getHost(url)));
+  if (urls.length === 0) return {};
+  if (urls.every((url) => url.startsWith('https:'))) return { servesTls: true };
+  return urls.every((url) => url.startsWith('http:')) ? { servesTls: false } : {};
 }
 
 function getSetupFacts(pod: LivePod, port: number): Pick<PodFacts, 'setup'> {

@@ -1,8 +1,9 @@
 import type { DownCause, TargetFacts } from '../../decision/situation.ts';
 import type { Node } from '../../objects/kinds.ts';
+import { hasNeverRun, hasNothingEverRun } from '../../pods/never-started.ts';
 import { NODES } from '../api/resources.ts';
 import type { LoadedGuard } from '../guards/resource-ledger.ts';
-import { keepsMounts } from './data-retention.ts';
+import { getEtcdContainers, keepsMounts, usesOnlyEmptyDirs } from './data-retention.ts';
 import {
   areContainersDown,
   isContainerDown,
@@ -18,8 +19,11 @@ type NodeFacts = Partial<
   Pick<
     TargetFacts,
     'downCause' | 'onLostNode' | 'isNodeUnread' | 'keepsMounts' | 'keepsMountsOnceOff' | 'writesOnlyToClaims' | 'data'
-  >
+  > &
+    StartFacts
 >;
+
+type StartFacts = Pick<TargetFacts, 'hasNothingEverRun' | 'hasEtcdNeverRun' | 'usesOnlyEmptyDirs'>;
 
 /** Long enough for a slow API server, and short enough to leave time for asking etcd. */
 const NODE_TIMEOUT_MS = 3_000;
@@ -42,5 +46,20 @@ async function readDownFacts(written: LivePod, node: Node, guard: LoadedGuard, r
   if (!isDown)
     return isUnready(node) ? { data, writesOnlyToClaims, keepsMountsOnceOff: keepsMounts(pod, port, () => true) } : {};
   const downCause: DownCause = isOff ? 'NodeOutOfService' : 'ContainersEnded';
-  return { data, downCause, keepsMounts: keepsMounts(pod, port, (name) => isOff || isContainerDown(pod, name)) };
+  return {
+    data,
+    downCause,
+    keepsMounts: keepsMounts(pod, port, (name) => isOff || isContainerDown(pod, name)),
+    // The status of a pod on a node that is out of service may be stale.
+    ...(!isOff && getStartFacts(pod, port)),
+  };
+}
+
+function getStartFacts(pod: LivePod, port: number): StartFacts {
+  const { object = {} } = pod;
+  return {
+    hasNothingEverRun: hasNothingEverRun(object),
+    hasEtcdNeverRun: getEtcdContainers(pod, port).every(({ name }) => hasNeverRun(object, name)),
+    usesOnlyEmptyDirs: usesOnlyEmptyDirs(pod, port),
+  };
 }

@@ -1,7 +1,16 @@
 import { allMembersAnswer, type ClusterView, countAllowedDisruptions } from '../../decision/cluster-view.ts';
 import { needsSuccessor, decide, getClusterView, getViewForTarget } from '../../decision/decide.ts';
+import { suggestsOtherProtocol } from '../../decision/messages/tls-switch.ts';
 import { withReadResults } from '../../decision/read-results.ts';
-import type { DataRetention, Evidence, Guard, HandOffState, Obstacle, Situation } from '../../decision/situation.ts';
+import {
+  findCause,
+  type DataRetention,
+  type Evidence,
+  type Guard,
+  type HandOffState,
+  type Obstacle,
+  type Situation,
+} from '../../decision/situation.ts';
 import type { HandOffStep, Verdict } from '../../decision/verdict.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { assumeTransfer } from './assumed-transfer.ts';
@@ -203,12 +212,13 @@ class PodReview implements PodReviewKind {
     return true;
   }
 
-  /** True if etcd can spare no member, and another pod is stopped, which a new template may mend. */
+  /** True if etcd can spare no member, and a new template may mend another pod, or may have changed its protocol. */
   needsStatefulSets({ answers, target }: Situation, view: ClusterView): boolean {
-    const isAnotherPodStopped = [...(answers ?? [])].some(
-      ([pod, answer]) => pod !== target.name && answer.kind === 'silent' && answer.isStopped === true,
+    const others = [...(answers ?? [])].flatMap(([pod, answer]) => (pod === target.name ? [] : answer));
+    const mayDependOnTemplate = others.some((answer) =>
+      answer.kind === 'silent' ? answer.isStopped === true : suggestsOtherProtocol(findCause(answer)),
     );
-    return isAnotherPodStopped && countAllowedDisruptions(view) === 0;
+    return mayDependOnTemplate && countAllowedDisruptions(view) === 0;
   }
 
   /** A denial after a leadership transfer stands, because it reports that transfer. */

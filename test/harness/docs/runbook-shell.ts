@@ -37,7 +37,7 @@ export class RunbookShell {
     this.#environment = { ...environment, GUARD_LOG: this.#log };
   }
 
-  static async open(api: KubeApiserver, etcd: EtcdCluster, program: string): Promise<RunbookShell> {
+  static async open(api: KubeApiserver, etcd: Pick<EtcdCluster, 'members'>, program: string): Promise<RunbookShell> {
     const directory = await createTemporaryDirectory('runbook');
     const file = join(directory.path, 'kubectl');
     await writeFile(file, KUBECTL);
