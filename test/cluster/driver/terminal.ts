@@ -2,16 +2,9 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import * as blocks from '../../harness/docs/blocks.ts';
 import { Invocation, type Outcome, type RunOptions } from './programs.ts';
 import { getScope } from './scope.ts';
 import { waitUntil } from './wait.ts';
-
-export { fillIn } from '../../harness/docs/blocks.ts';
-
-export function readRepairCommands(name: string): string {
-  return blocks.readBlock(`docs/repair.md:${name}`);
-}
 
 /** Returns the indented blocks of commands in the output of `etcd-guard restore`. */
 export function findPrintedBlocks(output: string): string[] {

@@ -5,6 +5,7 @@ import { digests, pull, tools } from './images.ts';
 import { earlier, interrupted, latest, previous } from './interruptions.ts';
 import { ordered, wal } from './layouts.ts';
 import { members, missing } from './maintenance.ts';
+import { options, runbooks, shrink } from './operating.ts';
 import { killed, snapshot, stale, volumes } from './outages.ts';
 import { passwordless, quota, replaced, split } from './refusals.ts';
 import { bitnami, declined, five, stray, terminating } from './replacements.ts';
@@ -20,6 +21,7 @@ export const SCENARIOS: readonly Scenario[] = [
   latest,
   unannounced,
   members,
+  shrink,
   declined,
   volumes,
   stale,
@@ -48,5 +50,7 @@ export const SCENARIOS: readonly Scenario[] = [
   passwordless,
   quota,
   context,
+  runbooks,
+  options,
   deleted,
 ];
