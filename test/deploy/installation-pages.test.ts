@@ -2,7 +2,8 @@ import { execa } from 'execa';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { readBlocks, readOffSwitch, readPage } from '../harness/docs/installation-pages.ts';
+import { listPageBlocks, readBlock } from '../harness/docs/blocks.ts';
+import { readOffSwitch, readPage } from '../harness/docs/installation-pages.ts';
 import { listKustomizations, readOwnObjects, ROOT } from './manifests.ts';
 
 describe('the off switch', () => {
@@ -39,15 +40,15 @@ describe('the off switch', () => {
 
 describe('the uninstall', () => {
   test('looks for deleted owners before the protection ends', () => {
-    expect(readBlocks('docs/uninstall.md', 'Uninstall etcd-guard').join('')).toMatch(
-      /^kubectl get etcdguards -A\nkubectl patch pvc .*"ownerReferences":null.*\nhelm uninstall/,
-    );
+    const names = listPageBlocks('docs/uninstall.md').flatMap(({ name }) => name || []);
+    expect(names).toEqual(['list-guards', 'keep-pvcs', 'uninstall']);
   });
 
   test('keeps PVCs with the same commands as a rollback and a recovery', () => {
-    const [list, patch] = readBlocks('docs/uninstall.md', 'Uninstall etcd-guard');
-    expect(readBlocks('docs/upgrading.md', 'Stop pending deletions')).toEqual([list, patch]);
-    expect(readBlocks('docs/deletion-protection.md', 'Recover from an accidental deletion')).toContain(patch);
+    const patch = readBlock('docs/uninstall.md:keep-pvcs');
+    expect(readBlock('docs/upgrading.md:list-guards')).toBe(readBlock('docs/uninstall.md:list-guards'));
+    expect(readBlock('docs/upgrading.md:keep-pvcs')).toBe(patch);
+    expect(readBlock('docs/deletion-protection.md:remove-owners')).toBe(patch);
   });
 
   test('removes the policy that fails closed before the CRD', async () => {

@@ -1,7 +1,8 @@
 /* oxlint-disable vitest/expect-expect -- expectChanges has the assertions */
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
-import { readBlocks, readPage } from '../harness/docs/installation-pages.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
+import { readInlineCode } from '../harness/docs/inline-code.ts';
 import {
   InstallationInUse,
   NEW_TAG,
@@ -20,39 +21,32 @@ type Row = readonly [title: string, commands: string, changes: Settings];
 
 const MINUTES_MS = 300_000;
 
-/** Returns the first block of commands under this heading that contains the text. */
-function findBlock(page: string, heading: string, text = ''): string {
-  const block = readBlocks(`docs/${page}.md`, heading).find((commands) => commands.includes(text));
-  if (block === undefined) throw new Error(`${page}.md has no "${text}" under "${heading}"`);
-  return block;
-}
-
-function setValue(assignment: string): string {
-  return findBlock('install/kustomize', 'With Helm').replace('KEY=VALUE', assignment);
-}
-
-const REMOVE_WEBHOOKS = findBlock('guard-down', 'Allow deletions meanwhile');
-const REPLACE_CA = findBlock('certificates', 'Replace the CA immediately');
-const HELM_REAPPLY = /`(helm upgrade etcd-guard .*?)`/.exec(readPage('docs/certificates.md'))?.[1] ?? 'false';
-const INIT = findBlock('protect-your-etcd', 'Create the EtcdGuard', '| kubectl apply');
+const REMOVE_WEBHOOKS = readBlock('docs/guard-down.md:switch-off');
+const REPLACE_CA = readBlock('docs/certificates.md:replace-ca');
+const HELM_REAPPLY = readInlineCode('docs/certificates.md', 'helm upgrade etcd-guard ');
+const INIT = readBlock('docs/protect-your-etcd.md:apply');
 
 const GUARD_ROWS: readonly Row[] = [
-  ['suspending', findBlock('lift-protection', 'Suspend an EtcdGuard', '"suspend":true'), { 'spec.suspend': true }],
-  ['resuming', findBlock('lift-protection', 'Suspend an EtcdGuard', '"suspend":false'), { 'spec.suspend': false }],
+  ['suspending', readBlock('docs/lift-protection.md:suspend'), { 'spec.suspend': true }],
+  ['resuming', readBlock('docs/lift-protection.md:resume'), { 'spec.suspend': false }],
   [
     'turning deletion protection off',
-    findBlock('remove-etcd', 'Remove the data and the EtcdGuard', 'patch'),
+    readBlock('docs/remove-etcd.md:turn-off-protection'),
     { 'spec.policy.deletionProtection': false },
   ],
   [
     'turning deletion protection on',
-    findBlock('deletion-protection', 'Turn it on', 'patch'),
+    readBlock('docs/deletion-protection.md:turn-on'),
     { 'spec.policy.deletionProtection': true },
   ],
-  ['removing the report of a trial', findBlock('audit-mode', 'Switch to enforcing', 'patch'), {}],
+  ['removing the report of a trial', readBlock('docs/audit-mode.md:remove-report'), {}],
 ];
 
-const ADD_PASSWORD = readBlocks('docs/etcdguard.md', 'Add a password', 'sh').join('');
+const ADD_PASSWORD = [
+  readBlock('docs/etcdguard.md:store-password'),
+  readBlock('docs/etcdguard.md:grant-password'),
+  readBlock('docs/etcdguard.md:name-password'),
+].join('');
 const ADDED_PASSWORD: Settings = {
   'spec.members.auth.secretName': 'etcd-guard-auth',
   'spec.members.auth.password.name': null,
@@ -78,12 +72,12 @@ function listModeRows(mode: Mode, commands: Readonly<Record<Mode, string>>): rea
 }
 
 const HELM_SWITCHES = {
-  audit: findBlock('audit-mode', 'Switch back to audit mode'),
-  enforce: findBlock('audit-mode', 'Switch to enforcing', 'helm'),
+  audit: readBlock('docs/audit-mode.md:audit'),
+  enforce: readBlock('docs/audit-mode.md:enforce'),
 };
 const HELM_UPGRADE: Row = [
   'upgrading',
-  findBlock('upgrading', 'With Helm'),
+  readBlock('docs/upgrading.md:helm-upgrade'),
   { image: `${REGISTRY}/etcd-guard:${NEW_TAG}` },
 ];
 
@@ -92,24 +86,24 @@ function listHelmRows(mode: Mode): readonly Row[] {
     HELM_UPGRADE,
     [
       'rolling back',
-      findBlock('upgrading', 'With Helm', 'rollback').replace('REVISION', '1'),
+      readBlock('docs/upgrading.md:helm-rollback', { REVISION: '1' }),
       { image: `${REGISTRY}/etcd-guard:${packageJson.version}` },
     ],
     ...listModeRows(mode, HELM_SWITCHES),
-    ['setting the value for deletion protection', findBlock('deletion-protection', 'Turn it on', 'helm'), {}],
+    ['setting the value for deletion protection', readBlock('docs/deletion-protection.md:chart-value'), {}],
+    ['setting a CPU limit', readBlock('docs/install/platforms.md:cpu-limit'), { 'resources.limits.cpu': '1' }],
     [
-      'setting a CPU limit',
-      findBlock('install/platforms', 'CPU quotas and LimitRanges', 'helm'),
-      { 'resources.limits.cpu': '1' },
+      'setting a value',
+      readBlock('docs/install/kustomize.md:set-value', { KEY: 'resources.limits.memory', VALUE: '768Mi' }),
+      { 'resources.limits.memory': '768Mi' },
     ],
-    ['setting a value', setValue('resources.limits.memory=768Mi'), { 'resources.limits.memory': '768Mi' }],
-    ['turning monitoring on', findBlock('metrics', 'With kube-prometheus-stack', 'helm'), {}],
-    ['switching off and on', REMOVE_WEBHOOKS + findBlock('guard-down', 'Switch etcd-guard on again'), {}],
-    ['rotating the CA', findBlock('certificates', 'Replace the CA'), {}],
+    ['turning monitoring on', readBlock('docs/metrics.md:monitoring'), {}],
+    ['switching off and on', REMOVE_WEBHOOKS + readBlock('docs/guard-down.md:switch-on'), {}],
+    ['rotating the CA', readBlock('docs/certificates.md:rotate-ca'), {}],
     ['replacing the CA immediately', REPLACE_CA.replaceAll(/kubectl apply -k DIRECTORY( --\S+)?/g, HELM_REAPPLY), {}],
     [
       'enabling locks',
-      findBlock('locks', 'Enable locks'),
+      readBlock('docs/locks.md:enable'),
       {
         'args.--exclusive-locks': true,
         'failurePolicy.locks.etcd-guard.io': mode === 'audit' ? 'Ignore' : 'Fail',
@@ -122,20 +116,22 @@ function listHelmRows(mode: Mode): readonly Row[] {
 
 /** Returns the command that saves the page's example values, edited as its comments say. */
 function saveValues(mode: Mode): string {
-  const values = readBlocks('docs/upgrading.md', 'From kubectl to Helm', 'yaml')
-    .join('')
-    .replace('TAG', packageJson.version)
+  const values = readBlock('docs/upgrading.md:values', { TAG: packageJson.version })
     .replace('secrets: false', 'secrets: true')
     .replace('mode: enforce', `mode: ${mode}`);
   return `cat >etcd-guard-values.yaml <<END\n${values}END\n`;
 }
 
 function listKustomizeRows(mode: Mode): readonly Row[] {
-  const audit = readBlocks('docs/audit-mode.md', 'With kustomize').join('').replace('DIRECTORY', 'mine');
+  const audit =
+    readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' }) +
+    readBlock('docs/audit-mode.md:delete-policy');
+  const enforce = readBlock('docs/audit-mode.md:kustomize-enforce', { DIRECTORY: 'local' });
   // The preview exits with 1 if it shows any change.
-  const moveToHelm = saveValues(mode) + readBlocks('docs/upgrading.md', 'From kubectl to Helm').join('');
+  const moveToHelm =
+    saveValues(mode) + readBlock('docs/upgrading.md:preview-move') + readBlock('docs/upgrading.md:move-to-helm');
   return [
-    ...listModeRows(mode, { audit, enforce: 'kubectl apply -k mine' }),
+    ...listModeRows(mode, { audit, enforce }),
     ['switching off and on', `${REMOVE_WEBHOOKS}kubectl apply -k DIRECTORY`, {}],
     ['replacing the CA immediately', REPLACE_CA, {}],
     ['moving to Helm', moveToHelm, {}],
@@ -199,11 +195,11 @@ describe.each<StartingPoint>([
   test('a certificate of your own, and then a new CA, keep all other settings', async () => {
     const { admin } = installation.cluster.api;
     const before = await readSettings(admin);
-    await installation.paste(findBlock('certificates', 'Manage the certificate yourself'));
+    await installation.paste(readBlock('docs/certificates.md:own-certificate'));
     await expectCaBundle('certificates/ca.crt');
     await installation.paste('scripts/webhook-certs.sh --secret etcd-guard-serving renewed');
-    await installation.paste(findBlock('certificates', 'Renew the certificate').replace('FILE', 'renewed/ca.crt'));
-    await installation.paste(findBlock('guard-down', 'Switch etcd-guard on again'));
+    await installation.paste(readBlock('docs/certificates.md:ca-bundle', { FILE: 'renewed/ca.crt' }));
+    await installation.paste(readBlock('docs/guard-down.md:switch-on'));
     await expectCaBundle('renewed/ca.crt');
     expect(Object.keys(listChanges(before, await readSettings(admin)))).toEqual(['args.--tls-cert', 'args.--tls-key']);
   });
@@ -213,7 +209,7 @@ describe('after a mistake', { timeout: MINUTES_MS }, () => {
   useInstallation({ installer: 'kustomize', mode: 'enforce', helm: 4 });
 
   test('in the chart values, the preview of the move to Helm shows what would be lost', async () => {
-    const preview = findBlock('upgrading', 'From kubectl to Helm', 'helm template');
+    const preview = readBlock('docs/upgrading.md:preview-move');
     const output = await installation.paste(`touch etcd-guard-values.yaml\n${preview.trim()} || true`);
     const removed = output.match(/^- .*/gm)?.join('\n');
     for (const text of [REGISTRY, 'imagePullSecrets', '--auto-protect', 'failurePolicy: Fail']) {
@@ -222,7 +218,7 @@ describe('after a mistake', { timeout: MINUTES_MS }, () => {
   });
 
   test('in the directory, the move to Helm changes nothing', async () => {
-    const move = findBlock('upgrading', 'From kubectl to Helm', 'helm install').replaceAll('DIRECTORY', 'deploy');
+    const move = readBlock('docs/upgrading.md:move-to-helm', { DIRECTORY: 'deploy' });
     await expectChanges(`${move.trim()} || true`, {});
   });
 

@@ -1,106 +1,125 @@
-import { execa } from 'execa';
-import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
-import { afterAll, beforeAll, expect, inject, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, inject, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
-import { CHART } from '../../scripts/chart/files.ts';
-import { ROOT } from '../deploy/manifests.ts';
-import { readBlocks, readPage, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
-import { PROTECTED } from '../harness/guard/admission-webhook.ts';
-import { GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
-import { InstalledGuard } from '../harness/installations/installed-guard.ts';
-import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
-import { buildEarlierProgram, unpackEarlierTree } from '../harness/programs/earlier-program.ts';
-import { LATEST_RELEASE } from '../harness/programs/releases.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
+import { readInlineCode } from '../harness/docs/inline-code.ts';
+import { adaptToHelm3, Checkout } from '../harness/installations/checkout.ts';
+import { UnprotectedCluster } from '../harness/installations/unprotected-cluster.ts';
+import { buildEarlierCheckout, buildEarlierProgram } from '../harness/programs/earlier-program.ts';
 import { findHelmBinary, HELM_MAJORS, type HelmMajor } from '../harness/programs/helm.ts';
+import { LATEST_RELEASE } from '../harness/programs/releases.ts';
+import { requireBinary } from '../harness/programs/require-binary.ts';
 
-const [INSTALL = ''] = /^helm install .*/m.exec(readPage('README.md')) ?? [];
-const [UPGRADE = '', ROLLBACK = ''] = readUpgradeBlocks('With Helm');
-const UNINSTALL =
-  readBlocks('docs/uninstall.md', 'Uninstall etcd-guard').find((block) => block.startsWith('helm ')) ?? '';
-const POLL = { timeout: 60_000, interval: 500 };
+const MINUTES_MS = 400_000;
+const REGISTRY = 'registry.example.com';
+const [RELEASED_IMAGE, CURRENT_IMAGE] = ['released', packageJson.version].map((tag) => `${REGISTRY}/etcd-guard:${tag}`);
+const INSTALL = readBlock('README.md:install', { REGISTRY }).trim();
+const UPGRADE = `tag=${packageJson.version}\n${readBlock('docs/upgrading.md:helm-upgrade').trim()}`;
+const ROLLBACK = readBlock('docs/upgrading.md:helm-rollback', { REVISION: '1' }).trim();
+const LINUX = { 'kubernetes.io/os': 'linux' };
+const WEBHOOKS = 'validatingwebhookconfiguration/etcd-guard';
+/** The Helm that installs, and the Helm that makes the later changes. */
+const COMBINATIONS = HELM_MAJORS.flatMap((earlier) => HELM_MAJORS.map((later) => [earlier, later] as const));
 
-let cluster: InstalledGuard;
-let etcd: GuardedEtcd | undefined;
-let directory: TemporaryDirectory;
+let cluster: UnprotectedCluster;
+const checkouts: Checkout[] = [];
 
 beforeAll(async () => {
-  directory = await createTemporaryDirectory('helm-versions');
-  await mkdir(join(directory.path, 'released'));
-  await unpackEarlierTree(LATEST_RELEASE, CHART, join(directory.path, 'released'));
+  requireBinary('openssl');
   const released = await buildEarlierProgram(LATEST_RELEASE);
-  cluster = await InstalledGuard.start({ released, [packageJson.version]: inject('program') });
-});
+  cluster = await UnprotectedCluster.start({ released, [packageJson.version]: inject('program') }, 231);
+}, MINUTES_MS);
 
-afterAll(async () => {
-  await etcd?.stop();
-  await cluster?.stop();
-  await directory?.remove();
-});
+afterEach(() => Promise.all(checkouts.splice(0).map((checkout) => checkout.remove())));
+afterAll(() => cluster?.stop());
 
-/** Runs commands of the docs in a checkout, with that Helm. */
-async function paste(major: HelmMajor, commands: string, checkout = ROOT): Promise<void> {
-  const env = {
-    KUBECONFIG: cluster.api.kubeconfig,
-    HOME: directory.path,
-    HELM: await findHelmBinary(major),
-    KUBECTL: join(cluster.api.binaries, 'kubectl'),
-    tag: packageJson.version,
+/** Returns a function that runs commands of the docs with that Helm, in today's checkout or in a copy of `source`. */
+async function openShell(major: HelmMajor, source?: string): Promise<(commands: string) => Promise<string>> {
+  const options = {
+    program: inject('program'),
+    helm: await findHelmBinary(major),
+    ...(source !== undefined && { source }),
   };
-  await execa('bash', ['-ec', `helm() { "$HELM" "$@"; }\n${commands}`], { cwd: checkout, env });
+  const checkout = await Checkout.create(cluster.guard.api, options);
+  checkouts.push(checkout);
+  return (commands) => checkout.paste(major === 3 ? adaptToHelm3(commands) : commands);
 }
 
-/** Installs as the README says, and then gives etcd an EtcdGuard. */
-async function install(major: HelmMajor, flags = '', checkout = ROOT): Promise<void> {
-  await paste(major, `${INSTALL} ${flags}`, checkout);
-  await cluster.api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
-  etcd ??= await GuardedEtcd.start(cluster, { name: 'etcd', firstHost: 231 });
-  await etcd.applyGuard();
+/** Waits until etcd-guard denies the deletion of etcd's leader. Returns the template of its pods. */
+async function waitForProtection(): Promise<Readonly<Record<string, unknown>>> {
+  await cluster.guard.waitForRollout();
+  await cluster.waitForProtection('denied');
+  return cluster.readPodSpec();
 }
 
-/** Waits until etcd-guard has rolled out and denies the deletion of etcd's leader. Returns its image. */
-async function waitForProtection(): Promise<string> {
-  await cluster.waitForRollout();
-  await expect.poll(tryToDeleteLeader, POLL).toContain('leads etcd cluster default/etcd');
-  const image = '-o=jsonpath={.spec.template.spec.containers[0].image}';
-  return (await cluster.api.kubectl('get', 'deployment/etcd-guard', '-n=etcd-guard', image)).stdout;
-}
-
-async function tryToDeleteLeader(): Promise<string> {
-  const leader = await etcd?.etcd.waitForLeader();
-  return (await cluster.api.kubectl('delete', 'pod', leader?.name ?? '', '--dry-run=server')).stderr;
-}
-
-async function expectRemoval(): Promise<void> {
-  await expect.poll(tryToDeleteLeader, POLL).toBe('');
+async function expectUninstall(major: HelmMajor): Promise<void> {
+  const paste = await openShell(major);
+  await paste(readBlock('docs/uninstall.md:uninstall'));
+  await cluster.waitForProtection('none');
   const types =
     'namespaces,crds,clusterroles,clusterrolebindings,validatingwebhookconfigurations,validatingadmissionpolicies';
-  const { stdout } = await cluster.api.kubectl('get', types, '-o=name');
-  expect(stdout).toContain('namespace/default');
-  expect(stdout).not.toContain('etcd-guard');
+  const names = await paste(`kubectl get ${types} -o name`);
+  expect(names).toContain('namespace/default');
+  expect(names).not.toContain('etcd-guard');
 }
 
-test.each(HELM_MAJORS)('Helm %d installs the chart as the README says, and uninstalls it', async (major) => {
-  await install(major);
-  expect(await waitForProtection()).toBe(`etcd-guard:${packageJson.version}`);
-  await paste(major, UNINSTALL);
-  await expectRemoval();
-});
+/** Changes a webhook's namespaceSelector as AKS does, so that another field manager owns it. */
+async function changeSelector(): Promise<void> {
+  const value = { key: 'control-plane', operator: 'DoesNotExist' };
+  const patch = JSON.stringify([{ op: 'add', path: '/webhooks/0/namespaceSelector/matchExpressions/-', value }]);
+  const args = ['patch', WEBHOOKS, '--field-manager=admissionsenforcer', '--type=json', `--patch=${patch}`];
+  expect(await cluster.guard.api.kubectl(...args)).toMatchObject({ exitCode: 0 });
+}
 
-test.each([
-  [3, 3],
-  [3, 4],
-  [4, 4],
-] as const)(
+test.each(COMBINATIONS)(
   'the latest release, installed by Helm %d, is upgraded and rolled back by Helm %d',
-  async (earlier, major) => {
-    await install(earlier, '--set image.tag=released', join(directory.path, 'released'));
-    expect(await waitForProtection()).toBe('etcd-guard:released');
-    await paste(major, UPGRADE);
-    expect(await waitForProtection()).toBe(`etcd-guard:${packageJson.version}`);
-    await paste(major, ROLLBACK.replace('REVISION', '1'));
-    expect(await waitForProtection()).toBe('etcd-guard:released');
-    await paste(major, UNINSTALL);
-    await expectRemoval();
+  { timeout: MINUTES_MS },
+  async (earlier, later) => {
+    const pasteInRelease = await openShell(earlier, await buildEarlierCheckout(LATEST_RELEASE));
+    await pasteInRelease(`${INSTALL} --set image.tag=released,nodeSelector.pool=system`);
+    const released = await waitForProtection();
+    expect(released).toMatchObject({ image: RELEASED_IMAGE });
+
+    const paste = await openShell(later);
+    const upgraded = { image: CURRENT_IMAGE, nodeSelector: { ...LINUX, pool: 'system' } };
+    await paste(UPGRADE);
+    expect(await waitForProtection()).toMatchObject(upgraded);
+    await paste(ROLLBACK);
+    expect(await waitForProtection()).toEqual(released);
+
+    // This flag also keeps the old chart's defaults.
+    await paste(UPGRADE.replace('--reset-then-reuse-values', '--reuse-values'));
+    expect(await waitForProtection()).toMatchObject(upgraded);
+    await expectUninstall(later);
+  },
+);
+
+test.each(COMBINATIONS)(
+  'a release of Helm %d is changed by Helm %d with the commands that force conflicts',
+  { timeout: MINUTES_MS },
+  async (earlier, later) => {
+    const [pasteEarlier, paste] = [await openShell(earlier), await openShell(later)];
+    await pasteEarlier(INSTALL);
+    const installed = await waitForProtection();
+    expect(installed).toMatchObject({ image: CURRENT_IMAGE, nodeSelector: LINUX });
+
+    const flags = readInlineCode('docs/install/platforms.md', '--server-side');
+    for (const command of [UPGRADE, ROLLBACK]) {
+      await changeSelector();
+      await paste(`${command} ${flags}`);
+    }
+    await changeSelector();
+    const release = { RELEASE: 'etcd-guard', NS: 'etcd-guard', REVISION: '1' };
+    await paste(readBlock('docs/gitops.md:roll-back-release', release));
+    expect(await paste(readInlineCode('docs/gitops.md', 'helm status', release))).toContain('STATUS: deployed');
+    expect(await waitForProtection()).toEqual(installed);
+
+    // The first Helm writes the last revision again, which decides how Helm 4 applies by default.
+    await pasteEarlier(`${UPGRADE} ${flags}`);
+    await paste(readBlock('docs/certificates.md:own-certificate', { CHART: 'deploy/chart' }));
+    await waitForProtection();
+    const bundles = await paste(`kubectl get ${WEBHOOKS} -o jsonpath='{..caBundle}'`);
+    const authorities = new Set(bundles.split(' ').map((bundle) => atob(bundle).trim()));
+    expect([...authorities]).toEqual([await paste('cat certificates/ca.crt')]);
+    await expectUninstall(later);
   },
 );

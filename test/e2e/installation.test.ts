@@ -3,7 +3,7 @@ import { cp, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
@@ -15,7 +15,10 @@ import { buildEarlierProgram, unpackEarlierTree } from '../harness/programs/earl
 import { RELEASES } from '../harness/programs/releases.ts';
 import { GuardedEtcd, getNode } from '../harness/installations/guarded-cluster.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
-import { readOffSwitchArguments, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
+import { readInlineCode } from '../harness/docs/inline-code.ts';
+import { Checkout } from '../harness/installations/checkout.ts';
+import { readOffSwitchArguments } from '../harness/docs/installation-pages.ts';
 import { InstalledGuard } from '../harness/installations/installed-guard.ts';
 import { casesOnce, testOnce } from '../harness/runner/once.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
@@ -166,7 +169,7 @@ describe('an installation', () => {
 
   /** Builds the image as docs/upgrading.md says and gives it to the node. Returns its tag. */
   async function buildImage(): Promise<string> {
-    const printed = await paste(readUpgradeBlocks('Upgrade').join(''));
+    const printed = await paste(readBlock('docs/upgrading.md:load-image'));
     const [, tag = ''] = /^docker .* -t etcd-guard:(\S+)/m.exec(printed) ?? [];
     expect(printed).toContain(`kind load docker-image etcd-guard:${tag}`);
     // If the node already had this tag, it would keep running the earlier program.
@@ -211,13 +214,13 @@ describe('an installation', () => {
 
   /** Pastes the upgrade and the rollback by Helm, and checks the image after each. Returns what is lost. */
   async function upgradeAndRollBack(earlierTag: string): Promise<readonly string[]> {
-    const [upgrade = '', rollback = ''] = readUpgradeBlocks('With Helm');
+    const upgrade = readBlock('docs/upgrading.md:helm-upgrade');
     const [, revision = ''] = /^REVISION: (\d+)/m.exec(await runHelm('status', 'etcd-guard')) ?? [];
     const tag = await buildImage();
     return findFaults(async () => {
       expect(await paste(`tag=${tag}\n${upgrade}`)).not.toContain(SAME_IMAGE);
       expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
-      await paste(rollback.replace('REVISION', revision));
+      await paste(readBlock('docs/upgrading.md:helm-rollback', { REVISION: revision }));
       expect(await listRunningImages()).toEqual([`etcd-guard:${earlierTag}`]);
     });
   }
@@ -355,9 +358,9 @@ describe('an installation', () => {
       'from manifests runs a new build of the same version after the documented upgrade',
       async () => {
         const tag = await buildImage();
-        const [upgrade = ''] = readUpgradeBlocks('With kubectl');
-        const commands = `tag=${tag}\n${upgrade.replace('DIRECTORY', `deploy/${folder}`)}`;
-        expect(await findFaults(() => paste(commands))).toEqual([]);
+        const values = { BASE: `deploy/${folder}`, DIRECTORY: 'local' };
+        await paste(`tag=${tag}\n${readBlock('docs/upgrading.md:write-kustomization', values)}`);
+        expect(await findFaults(() => paste(readBlock('docs/upgrading.md:apply', values)))).toEqual([]);
         expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
       },
       MINUTES_MS,
@@ -383,16 +386,13 @@ describe('an installation', () => {
       'takes two commands on an empty cluster: helm install, and applying what init prints',
       async () => {
         await cluster.api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/protect-');
-        const notes = await runHelm('install', 'etcd-guard', join(ROOT, CHART), '--create-namespace');
-        expect(notes).toContain('protects no etcd');
-        await cluster.waitForRollout();
-        const { stdout } = await execa(process.execPath, [
-          inject('program'),
-          'init',
-          '--namespace=default',
-          `--kubeconfig=${cluster.api.kubeconfig}`,
-        ]);
-        await apply(stdout);
+        const checkout = await Checkout.create(cluster.api, { program: inject('program'), helm });
+        onTestFinished(() => checkout.remove());
+        const install = readInlineCode('docs/install/platforms.md', 'helm install etcd-guard', {
+          REGISTRY: 'example.com',
+        });
+        expect(await checkout.paste(install)).toContain('protects no etcd');
+        await checkout.paste(readBlock('docs/install/platforms.md:apply-guard', { NS: 'default' }));
         await etcd.isWatched();
         const guards = await cluster.api.kubectl('get', 'etcdguards', '-n', 'default', '-o', 'name');
         expect(guards.stdout).toBe('etcdguard.etcd-guard.io/etcd');

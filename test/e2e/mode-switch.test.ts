@@ -11,7 +11,7 @@ import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
 import { RELEASES } from '../harness/programs/releases.ts';
 import { testNightly } from '../harness/runner/once.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
-import { readBlocks } from '../harness/docs/installation-pages.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
@@ -21,9 +21,6 @@ const [kubectl, helm] = await Promise.all([findCurrentKubectl(), findHelmBinary(
 
 const POLL = { timeout: 120_000, interval: 500 };
 const WOULD_DENY = 'etcd-guard (audit mode) would deny this request';
-
-const readCommands = (heading: string) =>
-  readBlocks('docs/audit-mode.md', heading).map((block) => block.trim().replace('CHART', CHART));
 
 /** Returns what kubectl says to the dry run of a deletion. */
 async function tryDelete(api: KubeApiserver, ...object: readonly string[]) {
@@ -36,9 +33,9 @@ const reported = (text: string) => ({ isAllowed: true, stderr: expect.stringCont
 
 describe('the commands of docs/audit-mode.md for Helm', () => {
   const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/shop/etcdguards/etcd';
-  const [, INSTALL = ''] = readCommands('Start the trial');
-  const TO_ENFORCING = readCommands('Switch to enforcing').find((command) => command.startsWith('helm ')) ?? '';
-  const [TO_AUDIT = ''] = readCommands('Switch back to audit mode');
+  const INSTALL = readBlock('docs/audit-mode.md:install', { CHART }).trim();
+  const TO_ENFORCING = readBlock('docs/audit-mode.md:enforce', { CHART });
+  const TO_AUDIT = readBlock('docs/audit-mode.md:audit', { CHART });
 
   let upgraded: UpgradedCluster;
   let api: KubeApiserver;
@@ -167,9 +164,10 @@ test('the commands of docs/audit-mode.md for kustomize switch to audit mode and 
   await paste('kubectl label namespace default etcd-guard.io/protect=enabled');
   await expect.poll(deleteLeader, POLL).toEqual(denied('leader-floor.etcd-guard.io'));
 
-  const commands = readCommands('With kustomize').join('\n').replace('DIRECTORY', 'local');
+  const commands = readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' });
   // No controller runs the Deployment.
   await paste(commands.replace(/ && kubectl .* rollout status .*/, ''));
+  await paste(readBlock('docs/audit-mode.md:delete-policy'));
   await expect.poll(deleteLeader, POLL).toEqual(reported('(LeaderProtected): etcd-0 is labelled'));
   expect(await readArguments()).toBe('["serve","--mode=audit"]');
   const denying = (await readAdmission()).split('\n').filter((line) => /"(?:Fail|Deny)"/.test(line));

@@ -5,7 +5,7 @@ import { DELETION_PROTECTION, FAIL_FOR_ETCD, type AutoProtected } from '../harne
 import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
 import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
-import { readBlocks, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
 import { casesNightly, testNightly } from '../harness/runner/once.ts';
 import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 
@@ -13,8 +13,8 @@ const POLL = { timeout: 60_000, interval: 200 };
 const LEADER_DENIED = /denied the request: .*\blead/;
 /** Auto-protect labels the first namespace `auto`. The second is labelled `enabled`. */
 const [AUTO, ENABLED] = ['shop', 'bank'];
-const [UPGRADE = ''] = readUpgradeBlocks('With Helm');
-const [UPGRADE_AGAIN = ''] = readBlocks('CHANGELOG.md', 'Rollbacks to old versions');
+const UPGRADE = readBlock('docs/upgrading.md:helm-upgrade');
+const UPGRADE_AGAIN = readBlock('CHANGELOG.md:upgrade-again');
 
 let upgraded: UpgradedCluster;
 let cluster: AutoProtected;

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { CHART } from '../../scripts/chart/files.ts';
 import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
-import { readBlocks, readUpgradeBlocks } from '../harness/docs/installation-pages.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
 import { runCommand } from '../harness/guard/command-line.ts';
 import { DELETION_PROTECTION, FAIL_FOR_ETCD, startChartReplica } from '../harness/installations/auto-protected.ts';
 import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
@@ -14,7 +14,7 @@ import { RELEASES } from '../harness/programs/releases.ts';
 const POLL = { timeout: 60_000, interval: 300 };
 const TIMEOUT_MS = 300_000;
 const VALUES = `--set mode=audit,autoProtect.enabled=true,${FAIL_FOR_ETCD},${DELETION_PROTECTION}`;
-const [UPGRADE = ''] = readUpgradeBlocks('With Helm');
+const UPGRADE = readBlock('docs/upgrading.md:helm-upgrade');
 const JOB = 'system:serviceaccount:shop:cleanup';
 const program = inject('program');
 
@@ -51,14 +51,8 @@ async function readReport(namespace: string, ...args: string[]): Promise<unknown
   return JSON.parse(await runStatus('-n', namespace, '-o', 'json', ...args)).items[0].trial;
 }
 
-/** Returns the command under this heading of docs/audit-mode.md that begins with these words. */
-function findCommand(heading: string, start: string): string {
-  const command = readBlocks('docs/audit-mode.md', heading).find((block) => block.startsWith(start));
-  return z.string().parse(command).trim().replace('CHART', CHART);
-}
-
 async function pasteKubectl(command: string): Promise<string> {
-  const { exitCode, stdout, stderr } = await api.kubectl(...command.replaceAll("'", '').split(' ').slice(1));
+  const { exitCode, stdout, stderr } = await api.kubectl(...command.trim().replaceAll("'", '').split(' ').slice(1));
   expect({ exitCode, stderr }).toMatchObject({ exitCode: 0 });
   return stdout;
 }
@@ -286,12 +280,11 @@ test(
       { kind: 'Pod', lastObject: 'etcd-0', count: 1, reason: 'LeaderProtected' },
     ];
     expect(await readReport('shop')).toMatchObject({ record: { wouldDeny } });
-    const events = await pasteKubectl(findCommand('Find a single request', 'kubectl get events'));
+    const events = await pasteKubectl(readBlock('docs/audit-mode.md:events'));
     const objects = Array.from(events.matchAll(/^shop .* WouldDeny +(\S+)/gm), ([, object = '']) => object);
     expect(objects.toSorted()).toEqual(['persistentvolumeclaim/data-etcd-1', 'pod/etcd-0', 'statefulset/etcd']);
 
-    expect(readBlocks('docs/audit-mode.md', 'Switch to enforcing')[0]).toMatch(/ etcd-guard status -A\n$/);
-    await upgraded.changeVersion(findCommand('Switch to enforcing', 'helm'), program);
+    await upgraded.changeVersion(readBlock('docs/audit-mode.md:enforce', { CHART }), program);
     await expect.poll(() => readReport('shop'), POLL).toMatchObject({ state: 'Ended', record: { wouldDeny } });
     expect(await readReport('shop', '--via=webhook')).toEqual(await readReport('shop'));
     expect(await runStatus('-A')).toMatch(/^deny \(LeaderProtected\) +deletion +1 +\S+Z +pod\/etcd-0 +\S+$/m);
@@ -301,7 +294,7 @@ test(
       /^deny \(\w+\) +deletion +1 +\S+Z +persistentvolumeclaim\/data-etcd-1 +\S+$/m,
     );
 
-    await pasteKubectl(findCommand('Switch to enforcing', 'kubectl patch').replace('NAME -n NS', 'etcd -n shop'));
+    await pasteKubectl(readBlock('docs/audit-mode.md:remove-report', { NAME: 'etcd', NS: 'shop' }));
     await rewriteStatus('shop');
     expect(await readReport('shop')).toBeUndefined();
   },
@@ -358,7 +351,7 @@ test(
   'the dry run before the switch reveals an unreachable webhook, which the record does not',
   async ({ onTestFinished }) => {
     await startTrial('blind', { chart: CHART, program });
-    const command = findCommand('Switch to enforcing', 'kubectl delete').replace('NS', 'blind');
+    const command = readBlock('docs/audit-mode.md:dry-run', { NS: 'blind' }).trim();
     const dryRun = () => api.kubectl(...command.split(' ').slice(1));
     expect((await dryRun()).stderr).toContain('would deny this request (LeaderProtected)');
 

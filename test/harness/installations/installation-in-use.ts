@@ -1,17 +1,14 @@
-import { execa } from 'execa';
-import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
-import { delimiter, dirname, join } from 'node:path';
+import { readFile } from 'node:fs/promises';
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import packageJson from '../../../package.json' with { type: 'json' };
-import { ROOT } from '../../deploy/manifests.ts';
-import { readBlocks } from '../docs/installation-pages.ts';
+import { fillIn, readBlock } from '../docs/blocks.ts';
 import { LASTING_LEADER, type EtcdCluster } from '../etcd/etcd-cluster.ts';
-import { createTemporaryDirectory } from '../processes/reaper.ts';
 import { until } from '../processes/until.ts';
 import { findHelmBinary, type HelmMajor } from '../programs/helm.ts';
 import { findLoginEtcd } from '../programs/login-etcd.ts';
 import { StatefulEtcd } from '../workloads/stateful-etcd.ts';
+import { adaptToHelm3, Checkout } from './checkout.ts';
 import { InstalledGuard } from './installed-guard.ts';
 import { GUARD_PATH } from './settings.ts';
 
@@ -33,23 +30,19 @@ export interface StartingPoint {
 export class InstallationInUse {
   readonly cluster: InstalledGuard;
   readonly #start: StartingPoint;
-  readonly #program: string;
-  readonly #checkout: string;
+  readonly #checkout: Checkout;
   readonly #cleanups: (() => Promise<unknown>)[] = [];
 
-  private constructor(cluster: InstalledGuard, start: StartingPoint, program: string, checkout: string) {
+  private constructor(cluster: InstalledGuard, start: StartingPoint, checkout: Checkout) {
     this.cluster = cluster;
     this.#start = start;
-    this.#program = program;
     this.#checkout = checkout;
   }
 
   static async start(program: string, start: StartingPoint): Promise<InstallationInUse> {
-    const checkout = await createTemporaryDirectory('checkout');
-    for (const name of ['deploy', 'scripts'])
-      await cp(join(ROOT, name), join(checkout.path, name), { recursive: true });
     const cluster = await InstalledGuard.start({ [packageJson.version]: program, [NEW_TAG]: program });
-    const installation = new InstallationInUse(cluster, start, program, checkout.path);
+    const checkout = await Checkout.create(cluster.api, { program, helm: await findHelmBinary(start.helm) });
+    const installation = new InstallationInUse(cluster, start, checkout);
     installation.#cleanups.push(
       () => cluster.stop(),
       () => checkout.remove(),
@@ -67,29 +60,19 @@ export class InstallationInUse {
   }
 
   /** Fills in the manual's placeholders, runs the commands and returns their stdout. Rejects if one fails. */
-  async paste(commands: string): Promise<string> {
-    const { api } = this.cluster;
+  paste(commands: string): Promise<string> {
     const { helm, mode } = this.#start;
     const placeholders: Readonly<Record<string, string>> = {
       CHART: 'deploy/chart',
-      DIRECTORY: mode === 'audit' ? 'audit' : 'mine',
+      DIRECTORY: mode === 'audit' ? 'audit' : 'local',
       NAME: 'etcd',
       NAMESPACE: 'default',
       NS: 'default',
       PASSWORD,
       REGISTRY,
     };
-    const filledIn = commands.replaceAll(/\b[A-Z]+\b/g, (word) => placeholders[word] ?? word);
-    const script = `etcd-guard() { "$NODE" "$PROGRAM" "$@"; }\n${helm === 3 ? adaptToHelm3(filledIn) : filledIn}`;
-    const env = {
-      KUBECONFIG: api.kubeconfig,
-      HOME: this.#checkout,
-      PATH: [api.binaries, dirname(await findHelmBinary(helm)), process.env['PATH']].join(delimiter),
-      NODE: process.execPath,
-      PROGRAM: this.#program,
-      tag: NEW_TAG,
-    };
-    return (await execa('bash', ['-eo', 'pipefail', '-c', script], { cwd: this.#checkout, env })).stdout;
+    const filledIn = fillIn(commands, placeholders);
+    return this.#checkout.paste(`tag=${NEW_TAG}\n${helm === 3 ? adaptToHelm3(filledIn) : filledIn}`);
   }
 
   /** Waits until etcd-guard has rolled out, and reaches all members with the EtcdGuard's current spec. */
@@ -108,7 +91,7 @@ export class InstallationInUse {
   }
 
   async #installChart(): Promise<void> {
-    const install = readBlocks('README.md', 'Install it').find((block) => block.startsWith('helm install ')) ?? '';
+    const install = readBlock('README.md:install');
     const values = `imagePullSecrets[0].name=registry,autoProtect.secrets=true,mode=${this.#start.mode}`;
     await this.paste(`${install.trim()} --set '${values}'`);
   }
@@ -128,10 +111,9 @@ export class InstallationInUse {
       resources: ['../deploy/webhook'],
       components: ['../deploy/components/private-registry', ...components],
     };
-    await mkdir(join(this.#checkout, 'mine'));
-    await writeFile(join(this.#checkout, 'mine/kustomization.yaml'), stringify(kustomization));
-    const [startTrial = ''] = readBlocks('docs/audit-mode.md', 'With kustomize');
-    await this.paste(this.#start.mode === 'audit' ? startTrial.replace('DIRECTORY', 'mine') : 'kubectl apply -k mine');
+    await this.#checkout.write('local/kustomization.yaml', stringify(kustomization));
+    const startTrial = readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' });
+    await this.paste(this.#start.mode === 'audit' ? startTrial : readBlock('docs/install/kustomize.md:apply'));
   }
 
   async #startEtcd(): Promise<void> {
@@ -151,11 +133,6 @@ export class InstallationInUse {
     }
     await stateful.apply();
   }
-}
-
-/** Makes the two changes that the manual asks of Helm 3's users. */
-function adaptToHelm3(commands: string): string {
-  return commands.replaceAll(/(helm .*) --force-conflicts/g, '$1').replace('helm template', '$& --validate');
 }
 
 function buildPodSpec(etcd: EtcdCluster): unknown {

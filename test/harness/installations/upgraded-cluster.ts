@@ -8,7 +8,7 @@ import { AutoProtected } from './auto-protected.ts';
 import { unpackEarlierTree } from '../programs/earlier-program.ts';
 import { LASTING_LEADER, startEtcdCluster, type EtcdCluster } from '../etcd/etcd-cluster.ts';
 import { findHelmBinary } from '../programs/helm.ts';
-import { readUpgradeBlocks } from '../docs/installation-pages.ts';
+import { readBlock } from '../docs/blocks.ts';
 import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import { findFreePort } from '../network/loopback.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
@@ -77,8 +77,8 @@ export class UpgradedCluster {
     const args = ['history', 'etcd-guard', '-n=etcd-guard', '-o=json', `--kubeconfig=${this.cluster.api.kubeconfig}`];
     const history = historySchema.parse(JSON.parse((await execa(await findHelmBinary(), args)).stdout));
     const earlier = history.findLast(({ app_version: version }) => version !== history.at(-1)?.app_version);
-    const [, commands = ''] = readUpgradeBlocks('With Helm');
-    await this.changeVersion(commands.replace('REVISION', String(earlier?.revision)), program);
+    const commands = readBlock('docs/upgrading.md:helm-rollback', { REVISION: String(earlier?.revision) });
+    await this.changeVersion(commands, program);
   }
 
   paste(commands: string): Promise<void> {

@@ -1,0 +1,169 @@
+// The pages for kubectl build on each other, so each test follows them from the installation to the uninstall.
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
+import packageJson from '../../../package.json' with { type: 'json' };
+import { readBlock } from '../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../harness/docs/inline-code.ts';
+import { Checkout } from '../../harness/installations/checkout.ts';
+import { GUARD_PATH } from '../../harness/installations/settings.ts';
+import { UnprotectedCluster, type Protection } from '../../harness/installations/unprotected-cluster.ts';
+import { buildEarlierCheckout, buildEarlierProgram } from '../../harness/programs/earlier-program.ts';
+import { LATEST_RELEASE, RELEASES } from '../../harness/programs/releases.ts';
+
+const MINUTES_MS = 600_000;
+const POLL = { timeout: 90_000, interval: 1_000 };
+const RELEASED_TAG = Object.entries(RELEASES).find(([, commit]) => commit === LATEST_RELEASE)?.[0] ?? '';
+const NEW_TAG = 'next';
+const REGISTRY = 'images.example.org';
+const NS = 'default';
+const PRIVATE_REGISTRY = 'deploy/components/private-registry';
+
+let cluster: UnprotectedCluster;
+/** The checkouts of the latest release and of today. */
+let old: Checkout;
+let current: Checkout;
+
+beforeAll(async () => {
+  const program = inject('program');
+  const released = await buildEarlierProgram(LATEST_RELEASE);
+  const images = { [RELEASED_TAG]: released, [packageJson.version]: program, [NEW_TAG]: program };
+  cluster = await UnprotectedCluster.start(images, 105);
+}, MINUTES_MS);
+
+afterAll(() => cluster?.stop());
+
+beforeEach(async () => {
+  const { api } = cluster.guard;
+  const program = inject('program');
+  old = await Checkout.create(api, { program, source: await buildEarlierCheckout(LATEST_RELEASE) });
+  current = await Checkout.create(api, { program });
+});
+
+afterEach(async () => {
+  await current.paste('scripts/uninstall.sh');
+  await Promise.all([old.remove(), current.remove()]);
+}, MINUTES_MS);
+
+async function expectRunning(image: string, protection: Protection): Promise<void> {
+  await cluster.waitForProtection(protection);
+  expect(await cluster.readPodSpec()).toMatchObject({ image });
+}
+
+const readNodeSelector = async () => (await cluster.readPodSpec())['nodeSelector'];
+const protect = (checkout: Checkout) => checkout.paste(readBlock('docs/installation.md:apply-guard', { NS }));
+
+/** Returns the example of docs/install/kustomize.md, with more components in the order that the page asks for. */
+function addComponents(...components: readonly string[]): string {
+  const lines = components.map((component) => `  - ../${component}\n`).join('');
+  return readBlock('docs/install/kustomize.md:kustomization').replace(/^.*etcd-only$/m, `${lines}$&`);
+}
+
+/** Edits the component as docs/installation.md says for a registry without a password. */
+function setRegistry(checkout: Checkout): Promise<void> {
+  return checkout.edit(`${PRIVATE_REGISTRY}/kustomization.yaml`, (text) =>
+    text.replace(/newName: \S+\/etcd-guard/, `newName: ${REGISTRY}/etcd-guard`).replace(/^patches:[^]*/m, ''),
+  );
+}
+
+describe('with kubectl', { timeout: MINUTES_MS }, () => {
+  test('the core protects nothing until the manifests of init are applied, and is removed without the script', async () => {
+    await current.paste(readBlock('docs/installation.md:install-core'));
+    const printed = await current.attempt(readBlock('docs/installation.md:print-guard', { NS }));
+    expect(printed).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('kind: EtcdGuard') });
+    expect(printed.stderr).toContain(readInlineCode('docs/installation.md', 'no permission'));
+    await cluster.waitForProtection('none');
+
+    await protect(current);
+    await expectRunning(`etcd-guard:${packageJson.version}`, 'denied');
+    expect(await current.paste(readBlock('docs/installation.md:status'))).toMatch(/^default\/etcd +etcd-0 +3\/3 /m);
+
+    await current.write('local/kustomization.yaml', readBlock('docs/install/kustomize.md:kustomization'));
+    expect(await current.paste('kubectl kustomize local')).toBe(await current.paste('kubectl kustomize deploy'));
+
+    await current.paste(readBlock('docs/guard-down.md:switch-off'));
+    await current.paste(`${readInlineCode('docs/uninstall.md', 'kubectl delete')} deploy`);
+    await cluster.waitForProtection('none');
+    const types = 'namespaces,crds,clusterroles,validatingwebhookconfigurations,validatingadmissionpolicies';
+    expect(await current.paste(`kubectl get ${types} -o name`)).not.toContain('etcd-guard');
+  });
+
+  test('a kustomization of your own is switched to audit mode, upgraded, enforced and rolled back', async () => {
+    const values = { DIRECTORY: 'local' };
+    const autoProtect = ['auto-protect', 'auto-protect-deletion-protection'].map(
+      (name) => `deploy/webhook/components/${name}`,
+    );
+    await setRegistry(old);
+    await old.write('local/kustomization.yaml', addComponents(PRIVATE_REGISTRY, ...autoProtect));
+    await old.paste(readBlock('docs/install/kustomize.md:apply'));
+    await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'denied');
+    expect(await cluster.readPodSpec()).not.toHaveProperty('imagePullSecrets');
+    const { uid } = (await cluster.guard.api.admin.get(GUARD_PATH)).metadata;
+    const releasedSelector = await readNodeSelector();
+
+    const deleteNamespaceData = () => old.attempt('kubectl delete etcdguard etcd --dry-run=server');
+    await expect.poll(deleteNamespaceData, POLL).toMatchObject({ exitCode: 1 });
+    await old.paste(readBlock('docs/audit-mode.md:kustomize-audit', values));
+    await old.paste(readBlock('docs/audit-mode.md:delete-policy'));
+    await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'reported');
+    await expect.poll(deleteNamespaceData, POLL).toMatchObject({ exitCode: 0 });
+
+    await current.paste(`cp -R '${join(old.path, 'local')}' .`);
+    await setRegistry(current);
+    await current.edit(`${PRIVATE_REGISTRY}/kustomization.yaml`, (text) =>
+      text.replace(`newTag: ${packageJson.version}`, `newTag: ${NEW_TAG}`),
+    );
+    await current.paste(readBlock('docs/upgrading.md:apply-in-trial', values));
+    await expectRunning(`${REGISTRY}/etcd-guard:${NEW_TAG}`, 'reported');
+    expect(await readNodeSelector()).toEqual({ 'kubernetes.io/os': 'linux' });
+
+    await current.paste(readBlock('docs/audit-mode.md:kustomize-enforce', values));
+    await expectRunning(`${REGISTRY}/etcd-guard:${NEW_TAG}`, 'denied');
+    await expect.poll(deleteNamespaceData, POLL).toMatchObject({ exitCode: 1 });
+
+    await old.paste(readBlock('docs/upgrading.md:apply', values));
+    await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'denied');
+    expect(await readNodeSelector()).toEqual(releasedSelector);
+    expect(await cluster.guard.api.admin.get(GUARD_PATH)).toHaveProperty('metadata.uid', uid);
+  });
+
+  test('a trial without a kustomization keeps the new image through the switches after an upgrade', async () => {
+    await old.paste(readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'deploy' }));
+    await protect(old);
+    await expectRunning(`etcd-guard:${RELEASED_TAG}`, 'reported');
+
+    const values = { BASE: 'deploy', DIRECTORY: 'local' };
+    await current.paste(`tag=${NEW_TAG}\n${readBlock('docs/upgrading.md:write-kustomization', values)}`);
+    await current.paste(readBlock('docs/upgrading.md:apply-in-trial', values));
+    await expectRunning(`etcd-guard:${NEW_TAG}`, 'reported');
+    await current.paste(readBlock('docs/audit-mode.md:kustomize-enforce', values));
+    await expectRunning(`etcd-guard:${NEW_TAG}`, 'denied');
+    await current.paste(readBlock('docs/audit-mode.md:kustomize-audit', values));
+    await expectRunning(`etcd-guard:${NEW_TAG}`, 'reported');
+
+    await old.paste(readBlock('docs/upgrading.md:apply-in-trial', { DIRECTORY: 'deploy' }));
+    await expectRunning(`etcd-guard:${RELEASED_TAG}`, 'reported');
+    const replicaSets = await old.paste(readInlineCode('docs/upgrading.md', 'kubectl -n etcd-guard get replicasets'));
+    expect(replicaSets).toContain(`etcd-guard:${NEW_TAG}`);
+  });
+
+  test('a kustomization that contains the checkout can start a trial once it has its own directory', async () => {
+    const example = readBlock('docs/install/kustomize.md:kustomization');
+    await current.write('../kustomization.yaml', example.replaceAll('../', 'etcd-guard/'));
+    const { stderr } = await current.attempt(readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: '..' }));
+    expect(stderr).toContain(readInlineCode('docs/audit-mode.md', 'cycle'));
+    expect(await current.paste('kubectl get namespaces,crds -o name')).not.toContain('etcd-guard');
+
+    await current.paste('rm ../kustomization.yaml');
+    const images = readInlineCode('docs/upgrading.md', 'images:', { TAG: NEW_TAG });
+    await current.write('../mine/kustomization.yaml', example.replaceAll('../', '../etcd-guard/') + images);
+    await current.paste(readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: '../mine' }));
+    await protect(current);
+    await expectRunning(`etcd-guard:${NEW_TAG}`, 'reported');
+  });
+
+  test('the line of docs/gitops.md sets the registry in deploy', async () => {
+    const images = readInlineCode('docs/gitops.md', 'images:', { REGISTRY });
+    await current.edit('deploy/kustomization.yaml', (text) => text + images);
+    expect(await current.paste('kubectl kustomize deploy')).toContain(`${REGISTRY}/etcd-guard:${packageJson.version}`);
+  });
+});
