@@ -12,7 +12,8 @@ import { requireBinary } from '../harness/programs/require-binary.ts';
 const MINUTES_MS = 400_000;
 const REGISTRY = 'registry.example.com';
 const [RELEASED_IMAGE, CURRENT_IMAGE] = ['released', packageJson.version].map((tag) => `${REGISTRY}/etcd-guard:${tag}`);
-const INSTALL = readBlock('README.md:install', { REGISTRY }).trim();
+/** A second replica would only make each rollout longer. */
+const INSTALL = `${readBlock('README.md:install', { REGISTRY }).trim()} --set replicaCount=1`;
 const UPGRADE = `tag=${packageJson.version}\n${readBlock('docs/upgrading.md:helm-upgrade').trim()}`;
 const ROLLBACK = readBlock('docs/upgrading.md:helm-rollback', { REVISION: '1' }).trim();
 const LINUX = { 'kubernetes.io/os': 'linux' };

@@ -87,6 +87,12 @@ describe('the README and docs/installation.md, in sequence', { timeout: MINUTES_
     expect(findMissingLines(shown, dryRun.stderr)).toEqual([]);
   });
 
+  test("init warns of what its manifests would change about auto-protect's EtcdGuard", async () => {
+    const { stderr } = await checkout.attempt(readBlock('docs/installation.md:print-guard', VALUES));
+    expect(stderr).toContain('etcd-guard.io/protect from auto to enabled');
+    expect(stderr).toContain('policy.unknown of EtcdGuard etcd from AllowUntilSeen to Deny');
+  });
+
   test('add a PodDisruptionBudget that allows one disruption', async () => {
     expect(await checkout.paste(readBlock('docs/installation.md:list-pdbs', VALUES))).toBe('');
     await checkout.paste(readBlock('docs/installation.md:create-pdb', { ...VALUES, KEY: 'app', VALUE: 'etcd' }));
