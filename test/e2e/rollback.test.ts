@@ -5,7 +5,7 @@ import { DELETION_PROTECTION, FAIL_FOR_ETCD, type AutoProtected } from '../harne
 import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
 import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
-import { readBlock } from '../harness/docs/blocks.ts';
+import { listPageBlocks, readBlock } from '../harness/docs/blocks.ts';
 import { casesNightly, testNightly } from '../harness/runner/once.ts';
 import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 
@@ -14,7 +14,7 @@ const LEADER_DENIED = /denied the request: .*\blead/;
 /** Auto-protect labels the first namespace `auto`. The second is labelled `enabled`. */
 const [AUTO, ENABLED] = ['shop', 'bank'];
 const UPGRADE = readBlock('docs/upgrading.md:helm-upgrade');
-const UPGRADE_AGAIN = readBlock('CHANGELOG.md:upgrade-again');
+const UPGRADE_AGAIN = listPageBlocks('CHANGELOG.md').find(({ name }) => name === 'upgrade-again')?.text ?? 'false';
 
 let upgraded: UpgradedCluster;
 let cluster: AutoProtected;

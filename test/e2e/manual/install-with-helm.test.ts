@@ -90,7 +90,7 @@ describe('the README and docs/installation.md, in sequence', { timeout: MINUTES_
   test("init warns of what its manifests would change about auto-protect's EtcdGuard", async () => {
     const { stderr } = await checkout.attempt(readBlock('docs/installation.md:print-guard', VALUES));
     expect(stderr).toContain('etcd-guard.io/protect from auto to enabled');
-    expect(stderr).toContain('policy.unknown of EtcdGuard etcd from AllowUntilSeen to Deny');
+    expect(stderr).toContain('policy.shutdown of EtcdGuard etcd from Allow to Deny');
   });
 
   test('add a PodDisruptionBudget that allows one disruption', async () => {

@@ -100,12 +100,12 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     const { uid } = (await cluster.guard.api.admin.get(GUARD_PATH)).metadata;
     const releasedSelector = await readNodeSelector();
 
-    const deleteNamespaceData = () => old.attempt('kubectl delete etcdguard etcd --dry-run=server');
-    await expect.poll(deleteNamespaceData, POLL).toMatchObject({ exitCode: 1 });
+    const tryToDeleteGuard = () => old.attempt('kubectl delete etcdguard etcd --dry-run=server');
+    await expect.poll(tryToDeleteGuard, POLL).toMatchObject({ exitCode: 1 });
     await old.paste(readBlock('docs/audit-mode.md:kustomize-audit', values));
     await old.paste(readBlock('docs/audit-mode.md:delete-policy'));
     await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'reported');
-    await expect.poll(deleteNamespaceData, POLL).toMatchObject({ exitCode: 0 });
+    await expect.poll(tryToDeleteGuard, POLL).toMatchObject({ exitCode: 0 });
 
     await current.paste(`cp -R '${join(old.path, 'local')}' .`);
     await setRegistry(current);
@@ -118,7 +118,7 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
 
     await current.paste(readBlock('docs/audit-mode.md:kustomize-enforce', values));
     await expectRunning(`${REGISTRY}/etcd-guard:${NEW_TAG}`, 'denied');
-    await expect.poll(deleteNamespaceData, POLL).toMatchObject({ exitCode: 1 });
+    await expect.poll(tryToDeleteGuard, POLL).toMatchObject({ exitCode: 1 });
 
     await old.paste(readBlock('docs/upgrading.md:apply', values));
     await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'denied');

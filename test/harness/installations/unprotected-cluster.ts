@@ -5,6 +5,7 @@ import { StatefulEtcd } from '../workloads/stateful-etcd.ts';
 import { InstalledGuard, type Images } from './installed-guard.ts';
 
 const DEPLOYMENT = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard';
+const CLAIMS = '/api/v1/namespaces/default/persistentvolumeclaims';
 const podSchema = z.looseObject({ containers: z.tuple([z.looseObject({ image: z.string() })]) });
 const deploymentSchema = z.object({ template: z.object({ spec: podSchema }) });
 
@@ -27,6 +28,9 @@ export class UnprotectedCluster {
     const options = { name: 'etcd', firstHost, guard: null, claims: true, etcd: LASTING_LEADER, spec: buildPodSpec };
     const etcd = await StatefulEtcd.start(guard.api, options);
     await etcd.apply();
+    for (const { name } of etcd.etcd.members) {
+      await guard.api.admin.patch(`${CLAIMS}/data-${name}/status`, { status: { phase: 'Bound' } });
+    }
     await etcd.etcd.moveLeader('etcd-0');
     return new UnprotectedCluster(guard, etcd);
   }
