@@ -51,6 +51,8 @@ function addFlags(command: string, page: string, ...starts: readonly string[]): 
   return [command.trim(), ...starts.map((start) => readInlineCode(page, start, VALUES))].join(' ');
 }
 
+const readStatus = () => checkout.paste(readBlock('docs/audit-mode.md:status'));
+
 async function waitForHealth(): Promise<void> {
   await expect.poll(() => admin.get(GUARD_PATH), POLL).toHaveProperty('status.health', '3/3');
 }
@@ -126,8 +128,6 @@ describe('the README and docs/installation.md, in sequence', { timeout: MINUTES_
 
 describe('docs/audit-mode.md, in sequence', { timeout: MINUTES_MS }, () => {
   const PAGE = 'docs/audit-mode.md';
-  const readStatus = () => checkout.paste(readBlock('docs/audit-mode.md:status'));
-  const dryRun = () => checkout.attempt(readBlock('docs/audit-mode.md:dry-run', VALUES));
 
   test('start the trial', async () => {
     const flags = ['--set image.repository', '--set autoProtect.secrets', "--set 'imagePullSecrets"];
@@ -135,7 +135,7 @@ describe('docs/audit-mode.md, in sequence', { timeout: MINUTES_MS }, () => {
     expect(await cluster.readPodSpec()).toMatchObject({ image: IMAGE, imagePullSecrets: [{ name: 'registry' }] });
     await expect.poll(readStatus, POLL).toContain('default/etcd: The trial has recorded');
     await cluster.waitForProtection('reported');
-    const { exitCode, stderr } = await dryRun();
+    const { exitCode, stderr } = await checkout.attempt(readBlock('docs/audit-mode.md:dry-run', VALUES));
     expect(exitCode).toBe(0);
     expect(findMissingLines(readShownOutput('docs/audit-mode.md:dry-run').split('\n')[0] ?? '', stderr)).toEqual([]);
   });

@@ -56,6 +56,7 @@ async function startEtcd(options: Parameters<typeof StatefulEtcd.start>[1]): Pro
   await workload.etcd.moveLeader(`${options.name}-0`);
 }
 
+const readGuard = () => checkout.paste('kubectl get etcdguard db');
 const tryToDelete = async (pod: string) => (await api.kubectl('delete', 'pod', pod, '--dry-run=server')).stderr;
 
 test('etcd-guard on a host outside the cluster protects etcd', { timeout: MINUTES_MS }, async () => {
@@ -87,7 +88,6 @@ test('pods that do not look like etcd are protected once they have the label', {
       return { containers: [{ name: 'store', image: 'store:test', ports }] };
     },
   });
-  const readGuard = () => checkout.paste('kubectl get etcdguard db');
   await expect.poll(readGuard, POLL).toContain('NoSignOfEtcd');
   expect(await tryToDelete('db-0')).toBe('');
 
