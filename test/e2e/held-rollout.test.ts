@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { z } from 'zod';
@@ -8,6 +7,7 @@ import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
 import type { KubeObject } from '../harness/kubernetes/kube-client.ts';
 import { ImagePullError } from '../harness/kubernetes/kubelet.ts';
 import type { ManagedProcess } from '../harness/processes/managed-process.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
 import { RunbookShell } from '../harness/docs/runbook-shell.ts';
 import { hasMaxUnavailable } from '../harness/kubernetes/server-abilities.ts';
 import { headlessService, StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
@@ -185,8 +185,7 @@ test('advises deleting a pod that lacks its image if the rollout of a working on
 });
 
 test('shows the denials of all replicas with the command from docs/metrics.md', async () => {
-  const page = readFileSync(new URL('../../docs/metrics.md', import.meta.url), 'utf8');
-  const [, command = ''] = /## Denials without Prometheus.*?```sh denials\n(.*?)```/s.exec(page) ?? [];
+  const command = readBlock('docs/metrics.md:denials');
   const { name } = await db.etcd.waitForLeader();
   const { metadata } = await cluster.api.admin.get(`/api/v1/namespaces/default/pods/${name}`);
   // Each replica denies once. The API server would send all reviews to the same one.

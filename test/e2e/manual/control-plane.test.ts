@@ -30,6 +30,10 @@ async function expectDrainable(): Promise<void> {
   await expect.poll(countDrainableNodes, POLL).toBe(3);
 }
 
+function readPodSpec(): Promise<string> {
+  return shell.paste("kubectl get deployment/etcd-guard -n etcd-guard -o 'jsonpath={.spec.template.spec}'");
+}
+
 /** Removes the protection, and returns what is left. */
 async function remove(): Promise<string> {
   await shell.paste(readBlock('docs/control-plane.md:remove'));
@@ -41,9 +45,7 @@ describe('docs/control-plane.md', { timeout: 300_000 }, () => {
     const init = readBlock('docs/control-plane.md:init');
     await shell.paste(init + init);
     await expectDrainable();
-    const pod = await shell.paste(
-      "kubectl get deployment/etcd-guard -n etcd-guard -o 'jsonpath={.spec.template.spec}'",
-    );
+    const pod = await readPodSpec();
     expect(pod.match(/--control-plane-cert=/g)).toHaveLength(1);
     expect(JSON.parse(pod)).toMatchObject({ nodeSelector: { 'kubernetes.io/os': 'linux' } });
   });
@@ -68,5 +70,16 @@ describe('docs/control-plane.md', { timeout: 300_000 }, () => {
     const budget = "kubectl get pdb -n etcd-control-plane -o 'jsonpath={..expectedPods} {..disruptionsAllowed}'";
     await expect.poll(() => shell.paste(budget), POLL).toBe('3 1');
     expect(await remove()).toBe('deployment.apps/etcd-guard');
+  });
+
+  test("Helm 4 undoes init's changes only with --force-conflicts, and init makes them again", async () => {
+    const upgrade = 'helm upgrade etcd-guard deploy/chart -n etcd-guard --reset-then-reuse-values';
+    await shell.paste('scripts/uninstall.sh\nhelm install etcd-guard deploy/chart -n etcd-guard --create-namespace');
+    await shell.paste(readBlock('docs/control-plane.md:init'));
+    await expect(shell.paste(upgrade)).rejects.toThrow('conflict occurred');
+    await shell.paste(`${upgrade} --force-conflicts`);
+    expect(await readPodSpec()).not.toContain('--control-plane-cert=');
+    await shell.paste(readBlock('docs/control-plane.md:init'));
+    expect(await readPodSpec()).toContain('--control-plane-cert=');
   });
 });
