@@ -9,7 +9,7 @@ import { readPage } from '../../harness/docs/installation-pages.ts';
 import { PROTECTED } from '../../harness/guard/admission-webhook.ts';
 import { GuardedEtcd } from '../../harness/installations/guarded-cluster.ts';
 import { InstalledGuard } from '../../harness/installations/installed-guard.ts';
-import type { HelmMajor } from '../../harness/programs/helm.ts';
+import { until } from '../../harness/processes/until.ts';
 import { requireBinary } from '../../harness/programs/require-binary.ts';
 
 const POLL = { timeout: 90_000, interval: 500 };
@@ -40,7 +40,8 @@ async function waitForDenial(): Promise<void> {
     const leader = await etcd?.etcd.waitForLeader();
     return (await cluster.api.kubectl('delete', 'pod', leader?.name ?? '', '--dry-run=server')).stderr;
   };
-  await expect.poll(deleteLeader, POLL).toContain('leads etcd cluster default/etcd');
+  const isDenied = async () => (await deleteLeader()).includes('leads etcd cluster default/etcd');
+  await until("the leader's deletion is denied", isDenied, { timeoutMs: POLL.timeout, intervalMs: POLL.interval });
 }
 
 async function protectEtcd(): Promise<void> {
@@ -59,9 +60,9 @@ async function listCaBundles(): Promise<readonly string[]> {
   return [...new Set(text.split(',').slice(0, -1))].map((bundle) => atob(bundle).trim());
 }
 
-async function expectNewCa(commands: string, helm?: HelmMajor): Promise<void> {
+async function expectNewCa(commands: string): Promise<void> {
   const [old = 'none'] = await listCaBundles();
-  await shell.paste(commands, helm);
+  await shell.paste(commands);
   await waitForDenial();
   await expect.poll(listCaBundles, POLL).toEqual([expect.stringContaining('BEGIN CERTIFICATE')]);
   expect((await listCaBundles()).join()).not.toContain(old);
@@ -105,29 +106,24 @@ describe('with kustomize, locks and injection', { timeout: 300_000 }, () => {
   });
 });
 
-describe.each([
-  [3, 3],
-  [3, 4],
-  [4, 4],
-] as const)('installed by Helm %d, and changed by Helm %d', { timeout: 300_000 }, (installer, helm) => {
+// documented-changes.test.ts runs the same commands with the Helm that has installed the release.
+describe('with Helm 4, on a release that Helm 3 has installed', { timeout: 300_000 }, () => {
   beforeAll(async () => {
-    await shell.paste(readBlock('docs/tutorial.md:install'), installer);
+    await shell.paste(readBlock('docs/tutorial.md:install'), 3);
     await protectEtcd();
   }, 180_000);
-  afterAll(() => shell.paste('helm uninstall etcd-guard -n etcd-guard\nscripts/uninstall.sh', helm), 180_000);
 
   test('the CA is replaced immediately, and the old one is no longer trusted', async () => {
     const [, upgrade = 'false'] = /`(helm upgrade etcd-guard .*?)`/.exec(readPage('docs/certificates.md')) ?? [];
     const commands = REPLACE_CA.replaceAll(/kubectl apply -k DIRECTORY( --\S+)?/g, upgrade.replace('CHART', CHART));
-    await expectNewCa(commands, helm);
+    await expectNewCa(commands);
   });
 
   test('all webhooks trust a certificate of your own, and then a second CA too', async () => {
-    const forHelm3 = OWN_CERTIFICATE.replaceAll(' --server-side=true --force-conflicts', '');
-    await shell.paste(helm === 3 ? forHelm3 : OWN_CERTIFICATE, helm);
+    await shell.paste(OWN_CERTIFICATE);
     await expectTrusted('certificates/ca.crt');
     await shell.paste(readBlock('docs/certificates.md:new-ca'));
-    await shell.paste(readBlock('docs/certificates.md:ca-bundle', { CHART, FILE: 'both-cas.crt' }), helm);
+    await shell.paste(readBlock('docs/certificates.md:ca-bundle', { CHART, FILE: 'both-cas.crt' }));
     await expectTrusted('both-cas.crt');
   });
 });

@@ -21,7 +21,7 @@ afterAll(async () => {
 
 async function countDrainableNodes(): Promise<number> {
   const table = await shell.paste(readBlock('docs/control-plane.md:check'));
-  return table.match(/^\S*cp-\d +yes\b/gm)?.length ?? 0;
+  return table.match(/^cp-\d +\S+ +yes\b/gm)?.length ?? 0;
 }
 
 async function expectDrainable(): Promise<void> {

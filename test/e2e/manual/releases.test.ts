@@ -8,7 +8,7 @@ import { readBlock } from '../../harness/docs/blocks.ts';
 import { CheckoutShell } from '../../harness/docs/checkout-shell.ts';
 import { InstalledGuard } from '../../harness/installations/installed-guard.ts';
 import { findCurrentKubectl } from '../../harness/programs/current-kubectl.ts';
-import { findHelmBinary, HELM_MAJORS } from '../../harness/programs/helm.ts';
+import { findHelmBinary } from '../../harness/programs/helm.ts';
 
 const { version } = packageJson;
 const IMAGE = `registry.example.com/etcd-guard:${version}`;
@@ -47,22 +47,22 @@ function listObjects(): Promise<string> {
   );
 }
 
-test.each(HELM_MAJORS)('Helm %d installs, upgrades and uninstalls the release', MINUTES, async (helm) => {
-  await shell.paste(useDownloads(readBlock('docs/releases.md:install')), helm);
+test('Helm installs, upgrades and uninstalls the release', MINUTES, async () => {
+  await shell.paste(useDownloads(readBlock('docs/releases.md:install')));
   expect(await readContainer('image')).toBe(IMAGE);
 
   const upgrade = useDownloads(readBlock('docs/releases.md:upgrade'));
-  await shell.paste(`${upgrade.trim()} --set image.tag=own`, helm);
-  await shell.paste(upgrade, helm);
+  await shell.paste(`${upgrade.trim()} --set image.tag=own`);
+  await shell.paste(upgrade);
   expect(await readContainer('image')).toBe('registry.example.com/etcd-guard:own');
 
-  const values = await shell.paste('helm get values etcd-guard -n etcd-guard -o yaml', helm);
+  const values = await shell.paste('helm get values etcd-guard -n etcd-guard -o yaml');
   await shell.write('values.yaml', values.replace(/^image:(\n .*)+/m, ''));
-  await shell.paste(upgrade.replace('--reset-then-reuse-values', '--reset-values -f values.yaml'), helm);
+  await shell.paste(upgrade.replace('--reset-then-reuse-values', '--reset-values -f values.yaml'));
   expect(await readContainer('image')).toBe(IMAGE);
   expect(await readContainer('args')).toContain('--auto-protect-deletion-protection');
 
-  await shell.paste(readBlock('docs/releases.md:uninstall'), helm);
+  await shell.paste(readBlock('docs/releases.md:uninstall'));
   expect(await listObjects()).not.toContain('etcd-guard');
 });
 
