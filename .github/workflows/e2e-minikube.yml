@@ -12,11 +12,14 @@ on:
       - Dockerfile
       - deploy/**
       - docs/certificates.md
+      - docs/deletion-protection.md
       - docs/metrics.md
       - docs/observability.md
+      - docs/operating.md
       - docs/releases.md
       - docs/repair.md
       - docs/replace-member.md
+      - docs/runbooks/**
       - docs/security.md
       - docs/tutorial.md
       - package-lock.json
@@ -105,6 +108,10 @@ jobs:
             repairs: crashing unannounced stale killed previous latest hook guessed tools quota recovery
           - name: repairs 3
             repairs: snapshot members wal replaced colleague ordered missing digests context
+          - name: repairs 4
+            repairs: single five authorities bitnami stray
+          - name: repairs 5
+            repairs: shrink runbooks options
           - name: release
             release: true
     name: ${{ matrix.part.name }} on ${{ matrix.tool }}
