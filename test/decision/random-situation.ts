@@ -166,8 +166,6 @@ const targetSketch = fc.record({
   downCause: weighted([14, null], [1, 'ContainersEnded' as const], [1, 'NodeOutOfService' as const]),
   keepsMounts: fc.boolean(),
   writesOnlyToClaims: fc.boolean(),
-  hasNothingEverRun: fc.boolean(),
-  usesOnlyEmptyDirs: weighted([3, true], [1, false]),
   data: weighted(
     [4, { kind: 'retained' as const }],
     [1, { kind: 'retained' as const, onHostPath: true as const }],
@@ -245,14 +243,20 @@ export const lostNodeScenes = sceneSketches(weighted([3, 3], [1, 5])).map((sketc
   }),
 );
 
+const startFacts = fc.record({
+  hasNothingEverRun: weighted([3, true], [1, false]),
+  usesOnlyEmptyDirs: weighted([3, true], [1, false]),
+});
+
 /** The target is often down on an emptyDir, in a cluster of any size that often has no quorum. */
 export const neverStartedScenes = fc
-  .tuple(sceneSketches(weighted([2, 1], [1, 2], [3, 3], [1, 5])), oneIn(4), oneIn(4), oneIn(4))
-  .map(([sketch, keepsCause, keepsData, keepsMood]) =>
+  .tuple(sceneSketches(weighted([2, 1], [1, 2], [3, 3], [1, 5])), oneIn(4), oneIn(4), oneIn(4), startFacts)
+  .map(([sketch, keepsCause, keepsData, keepsMood, start]) =>
     buildScene({
       ...sketch,
       facts: {
         ...sketch.facts,
+        ...start,
         ...(!keepsCause && { downCause: 'ContainersEnded' }),
         ...(!keepsData && { data: { kind: 'lost', where: 'on an emptyDir' } }),
       },

@@ -181,6 +181,8 @@ async function scaleToOne(template: Template): Promise<void> {
 test('a member that was added again on its old PVC joins after both overrides', async () => {
   const template = { ...THREE_MEMBERS, updateStrategy: 'OnDelete' } as const;
   await install('readded', template);
+  // With deletion protection, the admission policy would deny the PVC's deletion before the webhook is asked.
+  await run(readInlineCommand(/"deletionProtection":false/));
   await etcdctl('put', 'key', 'value');
   await scaleToOne(template);
   const member = { name: 'etcd-1', peerUrl: `http://${etcd.getHost('etcd-1')}:2380` };
