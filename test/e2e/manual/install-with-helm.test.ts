@@ -10,6 +10,7 @@ import { GUARD_PATH, readSettings } from '../../harness/installations/settings.t
 import { UnprotectedCluster } from '../../harness/installations/unprotected-cluster.ts';
 import type { KubeClient } from '../../harness/kubernetes/kube-client.ts';
 import { findHelmBinary } from '../../harness/programs/helm.ts';
+import { statefulSet } from '../../harness/workloads/stateful-etcd.ts';
 
 const MINUTES_MS = 400_000;
 const POLL = { timeout: 90_000, interval: 1_000 };
@@ -28,6 +29,7 @@ const VALUES = {
   USER: 'alice',
 };
 const CLAIMS = ['data-etcd-0', 'data-etcd-1', 'data-etcd-2'];
+const SETS_PATH = '/apis/apps/v1/namespaces/default/statefulsets';
 const CLAIMS_PATH = '/api/v1/namespaces/default/persistentvolumeclaims';
 
 let cluster: UnprotectedCluster;
@@ -103,18 +105,20 @@ describe('the README and docs/installation.md, in sequence', { timeout: MINUTES_
   });
 
   test('uninstall, and keep the PVCs whose owner is deleted', async () => {
-    const owner = await admin.create('/api/v1/namespaces/default/configmaps', { metadata: { name: 'owner' } });
-    const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid: owner.metadata.uid }];
+    // The owner is another StatefulSet, so that etcd keeps running for the later tests.
+    const owner = await admin.create(SETS_PATH, statefulSet({ name: 'owner' }, { replicas: 0, port: 2379 }));
+    const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'owner', uid: owner.metadata.uid }];
     const tryDeletion = () => admin.delete(`${CLAIMS_PATH}/data-etcd-0`, { dryRun: ['All'] }).then(() => '', String);
     await expect.poll(tryDeletion, POLL).toContain('denied');
     for (const name of CLAIMS) await admin.patch(`${CLAIMS_PATH}/${name}`, { metadata: { ownerReferences } });
-    await admin.delete('/api/v1/namespaces/default/configmaps/owner');
+    await admin.delete(`${SETS_PATH}/owner`);
     const listGuards = () => checkout.paste(readBlock('docs/uninstall.md:list-guards'));
     await expect.poll(listGuards, POLL).toContain('ClaimOwnerDeleted');
 
     const keep = readBlock('docs/uninstall.md:keep-pvcs', VALUES).replace('PVC...', CLAIMS.join(' '));
     const description = await checkout.paste(readInlineCode('docs/uninstall.md', 'kubectl describe', VALUES));
-    expect(description).toContain(keep.trim());
+    const [printed = ''] = /kubectl patch pvc [^`]*/.exec(description) ?? [];
+    expect(printed.split(' ').toSorted()).toEqual(keep.trim().split(' ').toSorted());
     await checkout.paste(keep);
     const { stdout, stderr } = await checkout.attempt(readBlock('docs/uninstall.md:uninstall'));
     expect(stdout + stderr).toContain(readShownOutput('docs/uninstall.md:uninstall'));
