@@ -6,7 +6,7 @@ import {
   UNPROTECTED_IN_AUDIT_MODE,
 } from '../../decision/messages/deletion-protection.ts';
 import { findRemainingVoters, getMemberName, type MemberView } from '../../decision/cluster-view.ts';
-import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
+import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import { RESTORE_ADVICE, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { describeRemovedMember, formatStartEmptyStep } from '../../decision/messages/removed-member.ts';
 import { buildReplaceAdvice, pointToReplacement } from '../../decision/messages/replace-member.ts';
@@ -324,8 +324,10 @@ function buildVoterAdvice(others: readonly MemberView[], { view, situation }: Cl
 
 function buildOverrideAdvice({ claim }: ClaimEvaluation['situation']): Advice {
   const overwrite = claim.breakGlass === null ? '' : ' --overwrite';
+  // An expiry that has passed would keep the override inactive.
+  const removeExpiry = typeof claim.breakGlass?.until === 'string' ? ` ${BREAK_GLASS_UNTIL_ANNOTATION}-` : '';
   return [
     'override (its data is lost): annotate the PVC, then delete it again',
-    `kubectl annotate${overwrite} pvc ${claim.name} -n ${claim.namespace} ${BREAK_GLASS_ANNOTATION}="REASON"`,
+    `kubectl annotate${overwrite} pvc ${claim.name} -n ${claim.namespace} ${BREAK_GLASS_ANNOTATION}="REASON"${removeExpiry}`,
   ];
 }
