@@ -50,7 +50,7 @@ export function buildDeletionProtectedCondition(
     return buildTrueCondition('ClaimsProtected', override === null ? protection : `${protection}; ${override}`);
   }
   if (override !== null) {
-    return buildFalseCondition('BreakGlass', `deletion protection is on, but keeps nothing: ${override}`);
+    return buildFalseCondition('ClaimsOverridden', `deletion protection is on, but keeps nothing: ${override}`);
   }
   return buildFalseCondition(
     'ClaimTerminating',

@@ -536,7 +536,7 @@ describe('PVCs', () => {
       changeSpec({ policy: { deletionProtection: true } });
       for (const pod of PODS) putOverriddenClaim(pod, 2 * INTERVAL_MS);
       await advance(INTERVAL_MS);
-      expect(findCondition('DeletionProtected')).toMatchObject({ status: 'False', reason: 'BreakGlass' });
+      expect(findCondition('DeletionProtected')).toMatchObject({ status: 'False', reason: 'ClaimsOverridden' });
       expect(await readNotes()).toContain('keeps nothing: break-glass allows deleting data-etcd-0, ');
     });
   });

@@ -265,6 +265,11 @@ const OTHER_REASONS: Explanations = {
     "etcd-guard has seen a quorum of this cluster, so deletions that can't be checked are denied.",
   ],
   ClaimsProtected: ['all is well', 'Deletion protection is on, and covers the PVCs that the message names.'],
+  ClaimsOverridden: [
+    'deletion protection covers no PVC',
+    'Deletion protection is on, but each PVC that it would cover has an active break-glass annotation, and so can be deleted.',
+    'To protect a PVC again, remove the annotation: `kubectl annotate pvc PVC -n NS etcd-guard.io/break-glass- etcd-guard.io/break-glass-until-`.',
+  ],
   NoClaimRecorded: [
     'deletion protection covers no PVC',
     'Deletion protection is on, but no member whose data is on a PVC has responded yet.',

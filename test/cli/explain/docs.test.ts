@@ -158,7 +158,10 @@ test('docs/replace-member.md replaces a member by the same commands, in the same
   const commands = /handoff|member remove|patch statefulset|set env|delete pvc|delete pod|member add/g;
   const [block = ''] = /```sh node.+?```sh add\n[^`]+/s.exec(await read('replace-member.md')) ?? [];
   // The block `hold` is a variant of the one before it.
-  const found = block.replace(/```sh hold.+?```/s, '').match(commands);
+  const found = block
+    .replace(/```sh hold.+?```/s, '')
+    .replaceAll(/```sh .+/g, '')
+    .match(commands);
   expect(found).toHaveLength(9);
   expect(found).toEqual(REPLACEMENT_STEPS.join('\n').match(commands));
 });
