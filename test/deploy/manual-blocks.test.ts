@@ -16,7 +16,7 @@ const USED_IDS = new Set(RUNNING_TESTS.flatMap((file) => readPage(file).match(/(
 
 /** The commands that only read. Any other command is assumed to change something. */
 const READING_COMMANDS = [
-  /^kubectl (get|describe|logs|events|top|wait|version|explain|kustomize|auth (can-i|whoami)|rollout (status|history))\b/,
+  /^kubectl (-n \S+ )?(get|describe|logs|events|top|wait|version|explain|kustomize|auth (can-i|whoami)|rollout (status|history))\b/,
   /^helm (get|history|list|status|show|template)\b/,
   /^(etcd-guard|kubectl etcd-guard) (status|check|explain|wait|init)\b/,
   /^(grep|jq|head|tail|sort|uniq|cut|base64|openssl x509)\b/,

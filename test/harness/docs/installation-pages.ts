@@ -20,21 +20,3 @@ export function readOffSwitchArguments(hasPolicies: boolean): readonly string[] 
     .split(' ')
     .slice(1, hasPolicies ? undefined : -1);
 }
-
-/**
- * Returns the commands of a section of a page, without those of its subsections: each fenced block that names this
- * language, by default none. A block in a numbered step loses its indentation.
- */
-export function readBlocks(page: string, heading: string, language = ''): readonly string[] {
-  const sections = readPage(page).split(/^#+ /m);
-  const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
-  const blocks = [...section.matchAll(/^( *)```(.*)\n([^]*?)^\1```$/gm)]
-    .filter(([, , named = '']) => named.split(' ')[0] === language || (language === '' && named.startsWith('sh')))
-    .map(([, indent = '', , block = '']) => block.replaceAll(new RegExp(`^${indent}`, 'gm'), ''));
-  if (blocks.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
-  return blocks;
-}
-
-export function readUpgradeBlocks(heading: string): readonly string[] {
-  return readBlocks('docs/upgrading.md', heading);
-}

@@ -48,6 +48,8 @@ const NIGHTLY_FILES = new Set(
     'e2e/overload',
     // It follows two pages for rare setups, and runs none of etcd-guard's code.
     'e2e/without-replicas',
+    // It takes a minute, and the integration tests of the chart and the manifests cover the selector.
+    'e2e/linux-nodes',
     // It takes minutes, and runs no etcd-guard.
     'e2e/chart-after-repair',
     // It varies kubectl's preferences and version, and runs no webhook.
