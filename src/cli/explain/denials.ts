@@ -226,9 +226,10 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
   Busy: [
     [
       'etcd-guard is busy',
-      'This happens when the members of many etcd clusters are evicted at once. A dry run gets the same message with the reason InternalError.',
+      'This happens when the pods or PVCs of many etcd clusters are evicted or deleted at once. A dry run gets the same message with the reason InternalError, and is not retried.',
       'Leave the drain running: it retries by itself.',
-      'If drains take too long, give etcd-guard more CPU or more replicas (docs/performance.md#cpu).',
+      'kubectl delete retries ten times before it shows this message. Run it again.',
+      'If drains or deletions take too long, give etcd-guard more CPU or more replicas (docs/performance.md#cpu).',
     ],
   ],
   InternalError: [

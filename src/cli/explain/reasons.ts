@@ -107,9 +107,9 @@ const OTHER_REASONS: Explanations = {
     'Find the client that sent the request: it is unlikely to be an API server. Send health checks to /healthz on the metrics port.',
   ],
   Busy: [
-    'denied (eviction)',
-    'etcd-guard had too many requests at once, and no time to review this eviction. This says nothing about the health of etcd.',
-    'There is no override.',
+    'denied',
+    'etcd-guard had too many requests at once, and no time to review this eviction or deletion. This says nothing about the health of etcd.',
+    'Retry. An eviction has no override. A deletion with break-glass does not wait, but then etcd is not checked.',
   ],
   DataInUse: [
     'denied (PersistentVolumeClaim)',
