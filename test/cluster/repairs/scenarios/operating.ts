@@ -163,7 +163,8 @@ async function copyDatabase(site: Site, startReader: string): Promise<void> {
 
 /** Gives the files to root, and adds a `lost+found` that the reader may not open. */
 async function giveToRoot(etcd: RepairedEtcd, claimName: string): Promise<void> {
-  const script = 'busybox chown -R 0 /old && busybox install -d -m 700 -o 1 /old/lost+found';
+  const script =
+    'busybox chown -R 0 /old && busybox mkdir -p -m 700 /old/lost+found && busybox chown 1 /old/lost+found';
   const volumeMounts = [{ name: 'old', mountPath: '/old' }];
   const spec = {
     restartPolicy: 'Never',
