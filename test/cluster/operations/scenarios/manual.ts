@@ -91,6 +91,7 @@ async function protectMetrics(stage: Stage, terminal: Terminal): Promise<void> {
   await setValue('metricsAuth.enabled=true');
   await awaitGuardReady(stage);
   const [replica] = await stage.guard.awaitReplicas();
+  assert.ok(replica, 'etcd-guard has no replica');
   const script = `const [ca, token] = process.argv.slice(1);
     const options = { ca, servername: 'etcd-guard.etcd-guard.svc', headers: { authorization: 'Bearer ' + token } };
     https.get('https://127.0.0.1:8080/metrics', options, (response) => console.log(response.resume().statusCode));`;
