@@ -1,12 +1,13 @@
 import { isIPv6 } from 'node:net';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { parse, YAMLParseError } from 'yaml';
+import { YAMLParseError } from 'yaml';
 import { z } from 'zod';
 import { readText } from '../../text/decode.ts';
 import { appendLikelyCause } from '../../text/paste-artifacts.ts';
 import { getErrorCode } from '../../text/error.ts';
 import { ApiError } from './api.ts';
 import { overrideCluster, overrideUser, type ConfigOverrides } from './config-overrides.ts';
+import { parseKubectlYaml } from './kubectl-yaml.ts';
 import { isProxyUrl, findProxy } from './proxy.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -107,15 +108,25 @@ export async function readClusterAccess(access: ClusterAccess): Promise<Resolved
   return access.kind === 'kubeconfig' ? readKubeconfig(access) : readServiceAccount(access);
 }
 
-/** Returns the schema of a kubeconfig. It resolves relative paths against the file's directory. */
+/** Reads a missing or null value as an object without fields. */
+function orEmpty<Schema extends z.ZodType>(schema: Schema) {
+  return z.preprocess((value) => value ?? {}, schema);
+}
+
+/**
+ * Returns the schema of a kubeconfig. It resolves relative paths against the file's directory. As in kubectl, any value
+ * may be missing, and an incomplete entry matters only if it is used.
+ */
 function buildFileSchema(directory: string) {
   const text = z.string().nullish();
+  const textOrEmpty = text.transform((value) => value ?? '');
+  const texts = z.array(textOrEmpty).nullish();
   // kubectl reads YAML 1.1, which has more words for true.
   const flag = z.union([z.boolean(), z.stringbool()]).nullish();
   const path = text.transform((value) => (value ? resolve(directory, value) : null));
   const cluster = z.looseObject({
-    // As in kubectl, an incomplete entry matters only if it is used.
-    server: text.transform((value) => value ?? ''),
+    server: textOrEmpty,
+    'insecure-skip-tls-verify': flag,
     'certificate-authority': path,
     'proxy-url': text,
     'disable-compression': flag,
@@ -123,9 +134,16 @@ function buildFileSchema(directory: string) {
   const exec = z.looseObject({
     apiVersion: text,
     // A command without a slash is looked up in PATH.
-    command: z.string().transform((item) => (item.includes('/') ? resolve(directory, item) : item)),
-    args: z.array(z.coerce.string()).nullish(),
-    env: z.array(z.object({ name: z.string(), value: z.string() })).nullish(),
+    command: textOrEmpty.transform((item) => (item.includes('/') ? resolve(directory, item) : item)),
+    args: z
+      .array(
+        z
+          .unknown()
+          .transform((value) => value ?? '')
+          .pipe(z.coerce.string()),
+      )
+      .nullish(),
+    env: z.array(orEmpty(z.object({ name: textOrEmpty, value: textOrEmpty }))).nullish(),
     interactiveMode: text,
     provideClusterInfo: flag,
     installHint: text,
@@ -136,16 +154,21 @@ function buildFileSchema(directory: string) {
     tokenFile: path,
     as: text,
     'as-uid': text,
-    'as-groups': z.array(z.string()).nullish(),
-    'as-user-extra': z.record(z.string(), z.array(z.string())).nullish(),
+    'as-groups': texts,
+    'as-user-extra': z
+      .record(
+        z.string(),
+        texts.transform((values) => values ?? []),
+      )
+      .nullish(),
     exec: exec.nullish(),
   });
   const context = z.looseObject({ cluster: text, user: text, namespace: text });
   return z.object({
     'current-context': text,
-    clusters: z.array(z.object({ name: z.string(), cluster })).nullish(),
-    users: z.array(z.object({ name: z.string(), user: user.nullish() })).nullish(),
-    contexts: z.array(z.object({ name: z.string(), context })).nullish(),
+    clusters: z.array(orEmpty(z.object({ name: textOrEmpty, cluster: orEmpty(cluster) }))).nullish(),
+    users: z.array(orEmpty(z.object({ name: textOrEmpty, user: user.nullish() }))).nullish(),
+    contexts: z.array(orEmpty(z.object({ name: textOrEmpty, context: orEmpty(context) }))).nullish(),
   });
 }
 
@@ -170,7 +193,6 @@ async function readKubeconfig(access: KubeconfigAccess): Promise<ResolvedConfig>
   const parsed = await readFiles(access);
   const context = { ...selectContext(parsed, access, location), ...overrides };
   const clusters = parsed.flatMap((item) => item.clusters ?? []);
-  const users = parsed.flatMap((item) => item.users ?? []);
   const cluster = context.cluster
     ? getEntry('cluster', context.cluster, clusters, access).cluster
     : { server: '', 'certificate-authority': null };
@@ -179,9 +201,19 @@ async function readKubeconfig(access: KubeconfigAccess): Promise<ResolvedConfig>
     const why = context.cluster ? `its cluster '${context.cluster}' has no server` : 'its context names no cluster';
     throw buildKubeconfigError(location, `${why}; ${access.hint ?? KUBECONFIG_HINT}`);
   }
-  const user = context.user ? getEntry('user', context.user, users, access).user : null;
+  const user = context.user ? getUser(context.user, parsed, access) : {};
   checkUrls({ ...cluster, server }, location);
-  return buildResolvedConfig({ cluster, user: user ?? {}, namespace: context.namespace ?? null }, access);
+  return buildResolvedConfig({ cluster, user, namespace: context.namespace ?? null }, access);
+}
+
+function getUser(name: string, parsed: readonly Kubeconfig[], access: KubeconfigAccess): User {
+  const users = parsed.flatMap((item) => item.users ?? []);
+  const user: User = getEntry('user', name, users, access).user ?? {};
+  if (user.exec?.command !== '') return user;
+  throw buildKubeconfigError(
+    access.files.join(delimiter),
+    `the credential plugin of its user '${name}' has no command`,
+  );
 }
 
 function mergeImpersonation(user: User, options: Impersonation | undefined): Impersonation | undefined {
@@ -222,7 +254,7 @@ function selectContext(
   location: string,
 ): Contexts[number]['context'] | null {
   const contexts = parsed.flatMap((item) => item.contexts ?? []);
-  const names = contexts.map((entry) => entry.name);
+  const names = contexts.map((entry) => entry.name).filter(Boolean);
   const name = requestedName || parsed.map((item) => item['current-context']).find(Boolean);
   if (!name) {
     if ((overrides.server ?? overrides.cluster) !== undefined) return null;
@@ -330,7 +362,7 @@ async function readFile(file: string): Promise<Kubeconfig | null> {
 
 function parseYaml(file: string, text: string): unknown {
   try {
-    return parse(text, { prettyErrors: false, logLevel: 'error' });
+    return parseKubectlYaml(text);
   } catch (error) {
     // The parser's message may quote the line, which may contain a private key.
     const offset = error instanceof YAMLParseError ? error.pos[0] : 0;

@@ -169,7 +169,12 @@ describe('a kubeconfig', () => {
       'it is not YAML from line 3 on; line 3, column 11: a no-break space (U+00A0): type a plain one',
     ],
     ['other content', 's3cret', 'it is not a kubeconfig'],
-    ['a malformed entry', { ...WHOLE, users: [{ user: 's3cret' }] }, 'users.0.name is missing or malformed'],
+    ['a malformed entry', { ...WHOLE, users: [{ user: 's3cret' }] }, 'users.0.user is missing or malformed'],
+    [
+      'a plugin without a command',
+      { ...WHOLE, users: [{ name: 'u', user: { exec: {} } }] },
+      "the credential plugin of its user 'u' has no command",
+    ],
     [
       'no current context',
       { ...WHOLE, 'current-context': '' },
