@@ -1,15 +1,19 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { accessSync, constants, statSync } from 'node:fs';
+import { delimiter, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { setTimeout as delay } from 'node:timers/promises';
+import { finished } from 'node:stream/promises';
 import type { KubeConfig } from '@kubernetes/client-node';
-import { raceWithSignal } from '../../concurrency/abort.ts';
+import { onAbort, raceWithSignal } from '../../concurrency/abort.ts';
 import { getErrorCode } from '../../text/error.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { redactSecrets } from '../../text/secrets.ts';
 import { ApiError } from './api.ts';
 import { formatExecInfo, isUnexpired, parseExecCredential, type ExecCredential } from './exec-credential.ts';
 import type { ClusterAccess, LoginStreams, PluginConfig } from './kube-config.ts';
+import { readUntilExit } from './process-output.ts';
+import { endProcessTree } from './process-tree.ts';
 
 type Authenticator = Parameters<KubeConfig['addAuthenticator']>[0];
 
@@ -17,8 +21,6 @@ type Authenticator = Parameters<KubeConfig['addAuthenticator']>[0];
 const PLUGIN_TIMEOUT_MS = 30_000;
 /** After a failed login, a command's other requests fail with the same error for this long, and don't prompt again. */
 const FAILURE_CACHE_MS = 5_000;
-/** How long to wait for the end of a failed plugin's stderr, which a browser that it has started may keep open. */
-const STDERR_GRACE_MS = 500;
 
 /**
  * Runs credential plugins as client-go does. client-node's own runner hides a plugin's prompts, and has no time limit.
@@ -64,7 +66,7 @@ export class PluginRunner {
 
   /** Ends the plugin, if one is running. */
   close(): void {
-    this.#running?.child.kill();
+    if (this.#running !== null) void endProcessTree(this.#running.child);
   }
 
   async #logIn(plugin: PluginConfig, ca: Buffer | undefined): Promise<ExecCredential> {
@@ -81,17 +83,17 @@ export class PluginRunner {
   }
 
   #spawn(plugin: PluginConfig, ca: Buffer | undefined): ChildProcess {
-    const { command, args, env } = plugin.exec;
+    const { args, env } = plugin.exec;
     const isInteractive = this.#isInteractive(plugin);
+    const program = findProgram(plugin, this.#environment);
     try {
-      return spawn(command, args ?? [], {
+      return spawn(program, args ?? [], {
         env: {
           ...this.#environment,
           ...Object.fromEntries((env ?? []).map(({ name, value }) => [name, value])),
           KUBERNETES_EXEC_INFO: formatExecInfo(plugin, isInteractive, ca),
         },
         stdio: [isInteractive ? 'inherit' : 'ignore', 'pipe', this.#streams?.isTerminal.stderr ? 'inherit' : 'pipe'],
-        signal: this.#streams?.stop,
       });
     } catch (error) {
       // Node emits only the common errors as events.
@@ -109,21 +111,26 @@ export class PluginRunner {
   /** Waits for the plugin, and returns its stdout. */
   async #readOutput(plugin: PluginConfig, child: ChildProcess): Promise<string> {
     let hiddenStderr = '';
-    child.stderr?.setEncoding('utf8').on('data', this.#streams?.err ?? ((chunk: string) => (hiddenStderr += chunk)));
+    const { err = (chunk: string) => (hiddenStderr += chunk), stop } = this.#streams ?? {};
+    const stderrEnded = forwardStderr(child, err);
     const timeout = new AbortController();
     const timer = hasTerminal(this.#streams) ? undefined : setTimeout(() => timeout.abort(), PLUGIN_TIMEOUT_MS);
     this.#running = { child, sinceMs: performance.now() };
+    // Most commands exit as soon as the listeners of `stop` have run.
+    const unsubscribe = onAbort([stop ?? []].flat(), () => this.close());
     let problem: string;
     try {
       const stdout = await raceWithSignal(waitForExit(child), timeout.signal);
       if (child.exitCode === 0) return stdout;
-      problem = describeExit(child);
+      await stderrEnded;
+      problem = describeExit(child, stop);
     } catch (error) {
       problem = timeout.signal.aborted
         ? `did not finish within ${PLUGIN_TIMEOUT_MS / 1_000} s, the limit without a terminal`
         : describeSpawnError(plugin, error);
-      child.kill('SIGKILL');
+      await endProcessTree(child);
     } finally {
+      unsubscribe();
       clearTimeout(timer);
       this.#finishedMs = this.elapsedMs;
       this.#running = null;
@@ -132,26 +139,53 @@ export class PluginRunner {
   }
 }
 
+/** Returns the program to start. If the plugin sets a PATH, Node would search that one, but client-go searches its own. */
+function findProgram(plugin: PluginConfig, environment: ClusterAccess['environment']): string {
+  const { command, env } = plugin.exec;
+  if (command.includes('/') || !env?.some(({ name }) => name === 'PATH')) return command;
+  const directories = environment?.['PATH']?.split(delimiter) ?? [];
+  const program = directories.map((directory) => resolve(directory, command)).find(isExecutableFile);
+  if (program === undefined) throw buildLoginError(plugin, describeMissing(plugin));
+  return program;
+}
+
+function isExecutableFile(file: string): boolean {
+  try {
+    accessSync(file, constants.X_OK);
+    return statSync(file).isFile();
+  } catch {
+    return false;
+  }
+}
+
 function hasTerminal(streams: LoginStreams | undefined): boolean {
   return streams !== undefined && (streams.isTerminal.stdin || streams.isTerminal.stderr);
 }
 
+/** Resolves when the plugin's stderr has ended, or at once if that is the terminal. */
+async function forwardStderr(child: ChildProcess, write: (chunk: string) => void): Promise<void> {
+  if (child.stderr === null) return;
+  await finished(readUntilExit(child, child.stderr).setEncoding('utf8').on('data', write)).catch(() => undefined);
+}
+
 /** Returns the stdout of a process once it has exited. Rejects if it can't be started. */
 async function waitForExit(child: ChildProcess): Promise<string> {
-  const closed = new Promise((resolve) => child.once('close', resolve));
-  const [stdout] = await Promise.all([child.stdout ? text(child.stdout) : '', once(child, 'exit')]);
-  if (child.exitCode !== 0) await Promise.race([closed, delay(STDERR_GRACE_MS)]);
+  const output = child.stdout ? text(readUntilExit(child, child.stdout)) : '';
+  const [stdout] = await Promise.all([output, once(child, 'exit')]);
   return stdout;
 }
 
-function describeExit({ exitCode, signalCode }: ChildProcess): string {
+function describeExit({ exitCode, signalCode }: ChildProcess, stop: AbortSignal | undefined): string {
+  if (stop?.aborted) return 'was interrupted';
   return exitCode === null ? `was ended by ${signalCode}` : `exited with code ${exitCode}`;
 }
 
-function describeSpawnError({ exec: { installHint } }: PluginConfig, error: unknown): string {
+function describeSpawnError(plugin: PluginConfig, error: unknown): string {
   const code = getErrorCode(error);
-  if (code === 'ABORT_ERR') return 'was interrupted';
-  if (code !== 'ENOENT') return `can't be run (${code})`;
+  return code === 'ENOENT' ? describeMissing(plugin) : `can't be run (${code})`;
+}
+
+function describeMissing({ exec: { installHint } }: PluginConfig): string {
   return installHint ? `was not found. ${installHint}` : 'was not found';
 }
 

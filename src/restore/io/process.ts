@@ -1,7 +1,9 @@
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { Readable } from 'node:stream';
 import { finished, pipeline } from 'node:stream/promises';
-import { onAbort, raceWithSignal } from '../../concurrency/abort.ts';
+import { raceWithSignal } from '../../concurrency/abort.ts';
+import { readUntilExit } from '../../kubernetes/api/process-output.ts';
+import { endProcessTree } from '../../kubernetes/api/process-tree.ts';
 import { ExpectedError, getErrorCode } from '../../text/error.ts';
 import { truncateLine } from '../../text/sanitize.ts';
 
@@ -26,32 +28,41 @@ export interface ProcessOptions<T> {
   readonly signal: AbortSignal;
 }
 
-/** Runs a program, and streams to and from it. */
+const running = new Set<ChildProcess>();
+// After a failure, the command exits without waiting for the steps that ran in parallel.
+process.once('exit', () => {
+  for (const child of running) void endProcessTree(child);
+});
+
+/** Runs a program, and streams to and from it. If the program has to be ended, its credential plugin is ended too. */
 export async function runProcess<T>(
   [program = '', ...args]: readonly string[],
   { input, read, signal, onStderr }: ProcessOptions<T>,
 ): Promise<T> {
   signal.throwIfAborted();
   const child = input === null ? spawn(program, args, { stdio: ['inherit', 'pipe', 'pipe'] }) : spawn(program, args);
+  running.add(child);
   const ended = new Promise<number | Error | null>((resolve) => child.once('exit', resolve).once('error', resolve));
-  const stderr = readStderr(child.stderr, onStderr);
-  const unsubscribe = onAbort([signal], () => child.kill());
+  const stdout = readUntilExit(child, child.stdout);
+  const stderr = readUntilExit(child, child.stderr);
+  const stderrText = readStderr(stderr, onStderr);
   // Ignore write errors. If the process stops reading its input, its exit code gives the reason.
   if (child.stdin !== null) pipeline(Readable.from(input ?? ''), child.stdin).catch(() => undefined);
   const finish = async (): Promise<T> => {
-    const result = await read(child.stdout);
+    const result = await read(stdout);
     const code = await ended;
     if (code instanceof Error)
       throw new ExpectedError(`${program} can't be run (${getErrorCode(code)}). Run this on a machine that has it`);
-    if (code !== 0) throw new ProcessError(code, await stderr);
+    if (code !== 0) throw new ProcessError(code, await stderrText);
     return result;
   };
   try {
     return await raceWithSignal(finish(), signal);
   } finally {
-    unsubscribe();
-    child.stdout.destroy();
-    child.kill();
+    stdout.destroy();
+    stderr.destroy();
+    await endProcessTree(child);
+    running.delete(child);
   }
 }
 

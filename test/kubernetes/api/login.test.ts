@@ -28,9 +28,9 @@ afterEach(async () => {
 });
 
 /** Connects as a command without a terminal does. */
-async function connect(user: object) {
+async function connect(user: object, loginStreams = captureOutput().streams) {
   const access = await server.access(directory.path, user);
-  const api = await connectKubernetes({ ...access, environment: process.env, loginStreams: captureOutput().streams });
+  const api = await connectKubernetes({ ...access, environment: process.env, loginStreams });
   onTestFinished(() => api.close());
   return api;
 }
@@ -86,6 +86,33 @@ test('closing the client ends its plugin', async () => {
   api.close();
   await login;
   expect(await readFile(join(directory.path, 'ended'), 'utf8')).toBe('yes\n');
+});
+
+const WRAPPED_PLUGIN = `sh -c 'trap "echo yes >ended; exit" TERM; echo yes >started; while [ -e started ]; do sleep 0.05; done'; exit`;
+
+test.each(['a closed client', 'a signal', 'the time limit'])('%s ends a plugin behind a wrapper', async (cause) => {
+  const { streams, stop } = captureOutput();
+  const api = await connect(buildPluginUser(WRAPPED_PLUGIN), streams);
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  void api.logIn();
+  await vi.waitFor(() => readFile(join(directory.path, 'started')), 8_000);
+  if (cause === 'a closed client') api.close();
+  if (cause === 'a signal') stop.abort();
+  if (cause === 'the time limit') await vi.advanceTimersByTimeAsync(30_000);
+  vi.useRealTimers();
+  await expect.poll(() => readFile(join(directory.path, 'ended'), 'utf8')).toBe('yes\n');
+});
+
+test('a plugin is looked up in our PATH, and runs with its own', async () => {
+  const args = ['-c', `echo '{"status":{"token":"'$PATH'"}}'`];
+  const api = await connect({ exec: { command: 'sh', args, env: [{ name: 'PATH', value: '/plugins' }] } });
+  await api.get(MAPS, 'a', MS);
+  expect(server.requests).toMatchObject([{ headers: { authorization: 'Bearer /plugins' } }]);
+});
+
+test('a login does not wait for a browser that keeps stdout open', async () => {
+  const api = await connect(buildPluginUser(`while [ -e kubeconfig ]; do sleep 0.1; done & ${PRINT_TOKEN}`));
+  expect(await api.get(MAPS, 'a', MS)).toEqual(object('a', 1));
 });
 
 test('a login does not wait for a browser that keeps stderr open', async () => {
