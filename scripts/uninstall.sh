@@ -78,10 +78,11 @@ check_removed() {
   done
 }
 
-# serves TYPE: false if the server lacks that resource type. After any other error, such objects may exist.
-serves() {
-  [ -n "$dry_run" ] || [[ "$("${kubectl[@]}" get "$1" 2>&1 >/dev/null)" != *"doesn't have a resource type"* ]]
-}
+# The server's resource types, in the plural. Empty if they are unknown.
+served=''
+
+# serves TYPE: false if the server lacks that resource type. If that is unknown, such objects may exist.
+serves() { [ -z "$served" ] || grep -qE "^${1%y}(s|ies)\." <<<"$served"; }
 
 # Prints "NAMESPACE NAME" of each Role from `etcd-guard init` that is bound only to etcd-guard. If these stayed, anyone
 # who created the namespace etcd-guard again could read their Secrets.
@@ -94,7 +95,9 @@ list_roles_from_init() {
 }
 
 if [ -z "$dry_run" ]; then
-  "${kubectl[@]}" get namespaces >/dev/null || { say 'the API server does not answer: nothing was changed'; exit 1; }
+  "${kubectl[@]}" get namespaces >/dev/null || { say 'kubectl has failed (see above): nothing was changed'; exit 1; }
+  # If an aggregated API is down, kubectl fails, but still lists the other types.
+  served="$("${kubectl[@]}" api-resources -o name)" || true
 fi
 
 remove 'the webhook configurations: deletions of pods and changes of locked objects may still be denied' \

@@ -1,5 +1,6 @@
 import { execa } from 'execa';
-import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { quoteForShell } from '../../src/text/shell.ts';
@@ -9,10 +10,11 @@ import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/pr
 import { until } from '../harness/processes/until.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { Tmux } from '../harness/programs/tmux.ts';
-import { testNightly } from '../harness/runner/once.ts';
+import { describeNightly, testNightly } from '../harness/runner/once.ts';
 
 const V1 = 'client.authentication.k8s.io/v1';
 const GUARD = [process.execPath, inject('program')];
+const ROOT = join(import.meta.dirname, '../..');
 const STATUS = [...GUARD, 'status'];
 const RESTORE = [...GUARD, 'restore', 'kv'];
 /** The API server's answer to the first read of a restore that has logged in. */
@@ -241,4 +243,131 @@ testNightly('status --watch keeps the prompt of a later login on the screen', as
   expect(await terminal.waitForScreen(/Password:/)).toContain('QX7');
   await terminal.run('sesame');
   await terminal.waitForScreen(/^Refreshed(?!.*(?:QX7|NOT REFRESHED))/s);
+});
+
+testNightly('status --watch says how to see the message of a later login that fails', async () => {
+  const { terminal, home } = await startOnTerminal([...STATUS, '--watch', '-A'], {
+    script: 'if [ -e expired ]; then echo "Session expired" >&2; exit 7; fi',
+    status: { expirationTimestamp: '2020-01-01T00:00:00Z' },
+  });
+  await terminal.waitForScreen(/Refreshed/);
+  await writeFile(join(home, 'expired'), '');
+  expect(await terminal.waitForScreen(/NOT REFRESHED.*code 7/)).toContain('run this command without --watch');
+  expect(await readGiven(home)).toMatchObject({ stderr: true });
+});
+
+const LOCKING_LOGIN = join(ROOT, 'test/fixtures/locking-login.sh');
+
+/** The PATH has only kubectl and its plugin oidc-login. The credential plugin gets the usual PATH. */
+async function prepareLockingLogin(command: string, args: readonly string[]) {
+  const bin = await mkdtemp(join(directory.path, 'bin-'));
+  await symlink(requireBinary('kubectl', api.binaries), join(bin, 'kubectl'));
+  await symlink(LOCKING_LOGIN, join(bin, 'kubectl-oidc_login'));
+  const env = await prepare({
+    exec: { command, args, env: [{ name: 'PATH', value: `${bin}:${process.env['PATH']}` }] },
+  });
+  onTestFinished(() => rm(join(env.HOME, 'credential')));
+  return { env: { ...env, PATH: bin }, home: env.HOME };
+}
+
+/** Starts a command, and returns once it has shown a code. */
+async function startLogin([program = '', ...args]: readonly string[], env: Record<string, string> & { HOME: string }) {
+  const child = execa(program, args, {
+    env,
+    extendEnv: false,
+    cwd: env.HOME,
+    reject: false,
+    all: true,
+    timeout: 60_000,
+  });
+  let shown = '';
+  child.stderr.on('data', (chunk: Buffer) => (shown += String(chunk)));
+  const code = await until('a code is shown', () => /Enter the code (\d+)/.exec(shown)?.[1]);
+  return { child, enterCode: () => writeFile(join(env.HOME, `entered-${code}`), '') };
+}
+
+async function pingBrowser(home: string): Promise<boolean> {
+  await writeFile(join(home, 'ping'), '');
+  return until('the browser answers', () => existsSync(join(home, 'pong')));
+}
+
+describeNightly('with a plugin that holds a lock and opens a browser', () => {
+  describe.each([
+    ['runs directly', LOCKING_LOGIN, ['.']],
+    ['is behind a wrapper', '/bin/sh', ['-c', '"$0" . || exit', LOCKING_LOGIN]],
+    ['is a plugin of kubectl', 'kubectl', ['oidc-login', '.']],
+  ])('and %s', (_how, command, args) => {
+    test.each([
+      ['restore', RESTORE, NO_STATEFULSET],
+      ['status', STATUS, 'no EtcdGuard'],
+    ])('%s shows a new code after it was ended at the first, and keeps the browser', async (_, words, answer) => {
+      const { env, home } = await prepareLockingLogin(command, args);
+      const first = await startLogin(words, env);
+      first.child.kill();
+      await first.child;
+      expect(await pingBrowser(home)).toBe(true);
+
+      const second = await startLogin(words, env);
+      await second.enterCode();
+      expect((await second.child).all).toContain(answer);
+    });
+  });
+
+  test('restore fails if its first login is denied, although the browser stays open', async () => {
+    const { env, home } = await prepareLockingLogin(LOCKING_LOGIN, ['.']);
+    const { child } = await startLogin(RESTORE, env);
+    await writeFile(join(home, 'denied'), '');
+    expect(await child).toMatchObject({ exitCode: 1, timedOut: false, all: expect.stringContaining("can't log in") });
+    expect(await pingBrowser(home)).toBe(true);
+  });
+
+  test('Ctrl-C ends a restore at its code, and the next run shows a new one', async () => {
+    const { terminal, home } = await startOnTerminal(RESTORE, { script: `exec ${LOCKING_LOGIN} .` });
+    onTestFinished(() => rm(join(home, 'credential')));
+    await terminal.waitForScreen(/Enter the code/);
+    await terminal.press('C-c');
+    await terminal.waitForScreen(/interrupted.*exit=1/s);
+    await terminal.press('Up', 'Enter');
+    const [, code] = /exit=1.*Enter the code (\d+)/s.exec(await terminal.waitForScreen(/exit=1.*code \d+/s)) ?? [];
+    await writeFile(join(home, `entered-${code}`), '');
+    expect(await terminal.waitForScreen(/exit=1.*exit=1/s)).toContain(NO_STATEFULSET);
+  });
+});
+
+describeNightly('a plugin that asks on /dev/tty while stdin is a pipe', () => {
+  const script = `[ -e cached ] || { ${PASSWORD}; } </dev/tty 2>/dev/tty; touch cached`;
+
+  test.each([
+    ['restore', RESTORE, NO_STATEFULSET],
+    ['status', STATUS, 'no EtcdGuard'],
+  ])('gets its answer in %s', async (_, words, answer) => {
+    const { output } = await runOnTerminal(['sh', '-c', 'echo yes | "$@"', 'sh', ...words], { script });
+    expect(output).toContain(answer);
+  });
+});
+
+describeNightly('a script', () => {
+  const UNINSTALL = [join(ROOT, 'scripts/uninstall.sh'), '--keep-guards'];
+  const MAKE_CERTIFICATES = [
+    'sh',
+    '-c',
+    'cd && exec "$0"',
+    join(ROOT, 'deploy/etcd/components/tls/make-certificates.sh'),
+  ];
+
+  test.each([
+    ['make-certificates.sh', MAKE_CERTIFICATES],
+    ['uninstall.sh', UNINSTALL],
+  ])('%s lets the plugin prompt on the terminal in each call', async (_, command) => {
+    const { terminal, home } = await startOnTerminal(command, { script: '[ -t 2 ] || touch hidden' });
+    expect(await terminal.waitForScreen(/exit=\d/, 120_000)).toContain('exit=0');
+    expect(existsSync(join(home, 'hidden'))).toBe(false);
+  });
+
+  test('uninstall.sh does not blame the API server for a failed login', async () => {
+    const { exitCode, output } = await runWithPipes(UNINSTALL, { script: 'echo "Session expired" >&2; exit 7' });
+    expect(exitCode).toBe(1);
+    expect(output).toMatch(/Session expired.*nothing was changed/s);
+    expect(output).not.toContain('does not answer');
+  });
 });

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConfigOf } from '../options.ts';
 import { raceWithSignal } from '../../concurrency/abort.ts';
+import { ApiError } from '../../kubernetes/api/api.ts';
 import { describeRetriedError } from '../command.ts';
 import type { Streams, Terminal } from '../streams.ts';
 import { describeChanges, LeaderTracker } from './changes.ts';
@@ -21,6 +22,9 @@ const WATCH_TIMEOUT_MS = 2_500;
 const SLOW_POLL_MS = 5_000;
 /** Write at least this often, because only a write detects a closed pipe, as with `head`. */
 const HEARTBEAT_MS = 10_000;
+
+/** A credential plugin writes to the terminal itself, so the next redraw erases its message. */
+const LOGIN_HINT = "To see the login's own messages, run this command without --watch.";
 
 interface WatchSource {
   /** Reads the status. The timeout for each member is derived from `timeoutMs`, as in a review. */
@@ -44,8 +48,8 @@ export async function watch(
 
 /** A report, or the failure that prevented it. */
 type PollResult =
-  | { readonly report: StatusReport; readonly failure?: never }
-  | { readonly failure: string; readonly report?: never };
+  | { readonly report: StatusReport; readonly failure?: never; readonly isLoginFailure?: never }
+  | { readonly failure: string; readonly isLoginFailure?: boolean; readonly report?: never };
 
 /** Yields a poll result every second until stopped. */
 async function* pollRepeatedly(
@@ -71,8 +75,13 @@ async function tryPoll(poll: WatchSource['poll']): Promise<PollResult> {
   try {
     return { report: await poll(WATCH_TIMEOUT_MS) };
   } catch (error) {
-    return { failure: describeRetriedError(error) };
+    return { failure: describeRetriedError(error), isLoginFailure: isCausedByLogin(error) };
   }
+}
+
+function isCausedByLogin(error: unknown): boolean {
+  if (error instanceof ApiError) return error.code === 'login';
+  return error instanceof Error && isCausedByLogin(error.cause);
 }
 
 async function watchScreen(source: WatchSource, terminal: Terminal, streams: Streams): Promise<void> {
@@ -95,7 +104,7 @@ async function watchScreen(source: WatchSource, terminal: Terminal, streams: Str
   try {
     screen.draw();
     for await (const result of pollRepeatedly(source, streams, MIN_SCREEN_SLEEP_MS)) {
-      failure = result.failure ?? null;
+      failure = result.isLoginFailure ? `${result.failure}\n${LOGIN_HINT}` : (result.failure ?? null);
       if (result.report !== undefined) {
         last = { report: result.report, refreshedAt: new Date() };
         leaders.observe(result.report.guards, performance.now());

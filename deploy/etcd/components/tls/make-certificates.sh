@@ -72,7 +72,7 @@ issue etcd-client clientAuth ''
 say "certificates are in $PWD, valid for $days days"
 [ -z "${DRY_RUN:-}" ] || exit 0
 
-"${kubectl[@]}" get namespace "$namespace" >/dev/null 2>&1 ||
+[ -n "$("${kubectl[@]}" get namespace "$namespace" --ignore-not-found -o name)" ] ||
   "${kubectl[@]}" create namespace "$namespace" --save-config
 # ~/.kube/kuberc can turn on server-side apply, which refuses to overwrite a Secret that another tool has written.
 for name in peer server client; do
