@@ -11,10 +11,13 @@ import { passwordless, quota, replaced, split } from './refusals.ts';
 import { bitnami, declined, five, stray, terminating } from './replacements.ts';
 import { guessed, hook, recovery, unannounced } from './scripts.ts';
 import { single } from './single.ts';
+import { example, login } from './usage.ts';
 
 /** The longest first, so that a run does not end with one that is left alone. */
 export const SCENARIOS: readonly Scenario[] = [
   interrupted,
+  example,
+  login,
   crashing,
   snapshot,
   earlier,
