@@ -111,7 +111,7 @@ jobs:
           - name: repairs 4
             repairs: single five authorities bitnami stray
           - name: repairs 5
-            repairs: shrink runbooks options
+            repairs: shrink runbooks options example login
           - name: release
             release: true
     name: ${{ matrix.part.name }} on ${{ matrix.tool }}
