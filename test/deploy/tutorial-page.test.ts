@@ -4,7 +4,7 @@ import { listPageBlocks, readBlock } from '../harness/docs/blocks.ts';
 import { readPage } from '../harness/docs/installation-pages.ts';
 
 const BLOCKS = listPageBlocks('docs/tutorial.md').filter(({ language }) => language === 'sh');
-const CREATING_A_CLUSTER = ['kind', 'minikube'];
+const CREATING_A_CLUSTER = new Set(['kind', 'minikube']);
 
 test("the tutorial installs with the README's command", () => {
   const [command] = /^helm install .*\n/m.exec(readPage('README.md')) ?? [];
@@ -13,11 +13,11 @@ test("the tutorial installs with the README's command", () => {
 
 test("the cluster test runs the blocks in the page's order", () => {
   const pasted = readPage('test/cluster/operations/scenarios/tutorial.ts').match(/(?<='docs\/tutorial\.md:)[a-z]+/g);
-  expect(pasted).toEqual(BLOCKS.map(({ name }) => name).filter((name) => !CREATING_A_CLUSTER.includes(name)));
+  expect(pasted).toEqual(BLOCKS.map(({ name }) => name).filter((name) => !CREATING_A_CLUSTER.has(name)));
 });
 
 test('the blocks that it leaves out only create the cluster, and build and load the image', () => {
-  const leftOut = BLOCKS.filter(({ name }) => CREATING_A_CLUSTER.includes(name));
+  const leftOut = BLOCKS.filter(({ name }) => CREATING_A_CLUSTER.has(name));
   const programs = leftOut.flatMap(({ text }) => text.match(/^\S+/gm) ?? []);
   expect(new Set(programs)).toEqual(new Set(['kind', 'minikube', 'docker']));
 });

@@ -12,13 +12,10 @@ import { bitnami, declined, five, stray, terminating } from './replacements.ts';
 import { guessed, hook, recovery, unannounced } from './scripts.ts';
 import { single } from './single.ts';
 import { example, login } from './usage.ts';
-import { example, login } from './usage.ts';
 
 /** The longest first, so that a run does not end with one that is left alone. */
 export const SCENARIOS: readonly Scenario[] = [
   interrupted,
-  login,
-  example,
   example,
   login,
   crashing,
