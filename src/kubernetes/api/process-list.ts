@@ -10,7 +10,7 @@ export interface ProcessInfo {
   readonly parentPid: number;
   /** The command line, split at spaces too: ps joins the arguments, and so do programs that set their title. */
   readonly words: readonly string[];
-  /** True if stdout is a pipe, and not the same as stderr. Absent if that is unknown. */
+  /** True if stdout is a pipe, and neither its own stderr nor its parent's. Absent if that is unknown. */
   readonly isOutputCaptured?: boolean;
   /** A shell script starts its background jobs like this. Absent if that is unknown. */
   readonly ignoresInterrupt?: boolean;
@@ -29,13 +29,14 @@ function listFromProc(parentPids: readonly number[]): readonly ProcessInfo[] {
     if (!parentPids.includes(parentPid)) return [];
     const commandLine = readProcFile(pid, 'cmdline');
     const [stdout = '', stderr] = [1, 2].map((fd) => tryRead(() => readlinkSync(`/proc/${pid}/fd/${fd}`)));
+    const parentStderr = tryRead(() => readlinkSync(`/proc/${parentPid}/fd/2`));
     const ignoredSignals = BigInt(`0x${/^SigIgn:\s*(\w+)/m.exec(status)?.[1] ?? 0}`);
     return {
       pid: Number(pid),
       parentPid,
       words: commandLine.match(/[^\0\s]+/g) ?? [],
       // Node's pipes are sockets.
-      isOutputCaptured: /^(pipe|socket):/.test(stdout) && stdout !== stderr,
+      isOutputCaptured: /^(pipe|socket):/.test(stdout) && stdout !== stderr && stdout !== parentStderr,
       ignoresInterrupt: (ignoredSignals & (1n << BigInt(constants.signals.SIGINT - 1))) !== 0n,
     };
   });
