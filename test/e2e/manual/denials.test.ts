@@ -178,39 +178,42 @@ async function scaleToOne(template: Template): Promise<void> {
   await expect.poll(() => kubectl('get pods -o name'), POLL).toBe('pod/etcd-0');
 }
 
-test('a member that was added again on its old PVC joins after both overrides', async () => {
-  const template = { ...THREE_MEMBERS, updateStrategy: 'OnDelete' } as const;
-  await install('readded', template);
-  // With deletion protection, the admission policy would deny the PVC's deletion before the webhook is asked.
-  await run(readInlineCommand(/"deletionProtection":false/));
-  await etcdctl('put', 'key', 'value');
-  await scaleToOne(template);
-  const member = { name: 'etcd-1', peerUrl: `http://${etcd.getHost('etcd-1')}:2380` };
-  await until('etcd-1 is added', () => addMember(etcdctl, member));
-  await etcd.apply({ ...template, replicas: 2, initialClusterState: 'existing' });
-  await expect
-    .poll(() => kubectl('get pod etcd-1 -o jsonpath={.status.containerStatuses}'), POLL)
-    .toMatch(/waiting|terminated/);
+test.each(['webhook', 'policy'])(
+  'a member that was added again on its old PVC joins after both overrides: %s',
+  async (denier) => {
+    const template = { ...THREE_MEMBERS, updateStrategy: 'OnDelete' } as const;
+    await install(`readded-${denier}`, template);
+    // With deletion protection, the admission policy denies the PVC's deletion before the webhook is asked.
+    if (denier === 'webhook') await run(readInlineCommand(/"deletionProtection":false/));
+    await etcdctl('put', 'key', 'value');
+    await scaleToOne(template);
+    const member = { name: 'etcd-1', peerUrl: `http://${etcd.getHost('etcd-1')}:2380` };
+    await until('etcd-1 is added', () => addMember(etcdctl, member));
+    await etcd.apply({ ...template, replicas: 2, initialClusterState: 'existing' });
+    await expect
+      .poll(() => kubectl('get pod etcd-1 -o jsonpath={.status.containerStatuses}'), POLL)
+      .toMatch(/waiting|terminated/);
 
-  const ofClaim = await waitForDenial('pvc data-etcd-1', 'belongs to a removed member');
-  const [claimOverride = ''] = listPrintedCommands(ofClaim);
-  expect(claimOverride).toBe(readInlineCommand(/^kubectl annotate pvc/, { PVC: 'data-etcd-1' }));
-  await run(claimOverride);
-  await run(readInlineCommand(/^kubectl delete pvc/, { PVC: 'data-etcd-1' }));
+    await expect.poll(async () => (await readGuard()).status?.['leader'], POLL).toBeUndefined();
+    const ofClaim = await waitForDenial('pvc data-etcd-1', 'belongs to a removed member');
+    await run(/kubectl annotate [^"]+"REASON"/.exec(ofClaim)?.[0] ?? 'false');
+    await run(readInlineCommand(/^kubectl delete pvc/, { PVC: 'data-etcd-1' }));
 
-  const ofPod = await waitForDenial('pod etcd-1', 'belongs to a removed member');
-  const [podOverride = ''] = listPrintedCommands(ofPod);
-  expect(podOverride).toBe(readInlineCommand(/^kubectl annotate pod/, { POD: 'etcd-1' }));
-  await run(podOverride);
-  await kubectl('delete pod etcd-1 --wait=false');
+    const ofPod = await waitForDenial('pod etcd-1', 'belongs to a removed member');
+    const [podOverride = ''] = listPrintedCommands(ofPod);
+    expect(podOverride).toBe(readInlineCommand(/^kubectl annotate pod/, { POD: 'etcd-1' }));
+    await run(podOverride);
+    await kubectl('delete pod etcd-1 --wait=false');
 
-  await waitForGuard({ status: { health: '2/2' } });
-  expect(await etcdctl('get', 'key', '--print-value-only')).toBe('value');
-  for (const denial of [ofClaim, ofPod]) {
-    expect(denial).toContain('The PVC and the pod each need the override');
-    expect(denial).not.toContain('restore');
-  }
-}, 300_000);
+    await waitForGuard({ status: { health: '2/2' } });
+    expect(await etcdctl('get', 'key', '--print-value-only')).toBe('value');
+    for (const denial of [ofClaim, ofPod]) {
+      expect(denial).toContain('The PVC and the pod each need the override');
+      expect(denial).not.toMatch(/restore|the-quorum-is-lost/);
+    }
+  },
+  300_000,
+);
 
 test('the out-of-service taint frees the pods of a node that is powered off', async () => {
   await install('powered-off', THREE_MEMBERS);

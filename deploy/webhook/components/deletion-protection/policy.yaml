@@ -123,7 +123,12 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'This PVC has data of ' + variables.cluster + ', which has deletion protection, and ' +
-        (!has(variables.guard.status.leader) ? 'is stopped or has no leader. If etcd has lost its quorum, keep its PVCs,
+        (!has(variables.guard.status.leader) &&
+        variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false) ?
+        'is stopped or has no leader. That data belongs to a removed member, and is the last copy only if the other
+        members have lost theirs. If you added its pod to etcd again, it has to start empty. Delete the PVC with
+        --wait=false, and then the pod. The PVC and the pod each need the override. ' :
+        !has(variables.guard.status.leader) ? 'is stopped or has no leader. If etcd has lost its quorum, keep its PVCs,
         undo any scale-down, and follow docs/repair.md#the-quorum-is-lost instead. ' :
         variables.isKeptFromCollector ? 'its member is not known to be removed from etcd. ' :
         'its namespace lacks the label by which etcd-guard is asked. ') +
