@@ -21,7 +21,7 @@ import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
 import { readWebhookScope } from '../kubernetes/guards/protection.ts';
 import { readProtection } from '../kubernetes/guards/unprotected-pods.ts';
 import { createOperatorCheck } from '../kubernetes/members/operator-check.ts';
-import { readLostClaims } from '../status/deletion-protection.ts';
+import { readUnprotectedClaims } from '../status/deletion-protection.ts';
 import { buildGuardSnapshot } from '../status/guard-snapshot.ts';
 import { NodeCache } from '../status/placement.ts';
 import { observe, type StatusSource } from '../status/observation.ts';
@@ -171,8 +171,8 @@ function createStatusSource(
       const scope = readWebhookScope(configurationApi, webhookConfiguration);
       const pods = resolved.snapshot?.livePods ?? [];
       const protection = await readProtection(reader.api, namespace, scope, pods);
-      const [nodes, lostClaims] = await Promise.all([nodeCache.read(pods), readLostClaims(resolved)]);
-      const guardWithContext = { ...resolved, namespaceGuards: listGuards(), nodes, lostClaims, ...protection };
+      const [nodes, unprotectedClaims] = await Promise.all([nodeCache.read(pods), readUnprotectedClaims(resolved)]);
+      const guardWithContext = { ...resolved, namespaceGuards: listGuards(), nodes, unprotectedClaims, ...protection };
       return observe(buildGuardSnapshot(guardWithContext), { source });
     },
     close: () => reader.close(),

@@ -32,8 +32,8 @@ interface GuardContext extends Protection {
   readonly isInjectionInstalled?: boolean;
   /** The result of `NodeCache.read` for its pods. */
   readonly nodes?: Placement['nodes'];
-  /** The result of `readLostClaims`. */
-  readonly lostClaims?: UnprotectedClaims;
+  /** The result of `readUnprotectedClaims`. */
+  readonly unprotectedClaims?: UnprotectedClaims;
 }
 
 /** The Accepted condition, which does not depend on etcd's answers. */

@@ -16,7 +16,7 @@ import type { UnprotectedClaims } from './accepted-condition.ts';
 import type { GuardSnapshot } from './observation.ts';
 
 /** Returns the recorded claims that deletion protection is known not to keep. */
-export async function readLostClaims({ object, snapshot }: ResolvedGuard): Promise<UnprotectedClaims> {
+export async function readUnprotectedClaims({ object, snapshot }: ResolvedGuard): Promise<UnprotectedClaims> {
   if (snapshot === null) return new Map();
   const reads = listProtectedClaims(object).map(async ({ name, uid }) => {
     const claim = await snapshot.api.get(claimsIn(snapshot.guard.namespace), name, API_TIMEOUT_MS);

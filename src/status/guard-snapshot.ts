@@ -60,7 +60,7 @@ export function buildGuardStatus(
     ...workloadConditions,
     InForce,
     Injects: buildInjectsCondition(resolved),
-    DeletionProtected: buildDeletionProtectedCondition(resolved.object, resolved.lostClaims),
+    DeletionProtected: buildDeletionProtectedCondition(resolved.object, resolved.unprotectedClaims),
     hasSeenQuorum,
   };
   const status = withLastKnownVoters(

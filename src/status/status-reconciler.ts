@@ -14,7 +14,7 @@ import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import { parseTrialRecord, type TrialRecord } from '../kubernetes/guards/trial-record.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { Mode } from '../webhook/admission/mode.ts';
-import { readLostClaims } from './deletion-protection.ts';
+import { readUnprotectedClaims } from './deletion-protection.ts';
 import { buildGuardStatus, getStoredWorkloadConditions } from './guard-snapshot.ts';
 import type { ClusterStatus, WorkloadConditions } from './cluster-status.ts';
 import { readDeletedOwnerCondition } from './deleted-owners.ts';
@@ -307,12 +307,12 @@ export class StatusReconciler {
     const pods = resolved.snapshot?.livePods ?? [];
     const { protectionGap, closedByName } = this.#namespaces.findProtection(guard.namespace, pods);
     const round = askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs });
-    const [roundResult, workload, Authenticated, nodes, lostClaims] = await Promise.all([
+    const [roundResult, workload, Authenticated, nodes, unprotectedClaims] = await Promise.all([
       round,
       this.#readWorkloadConditions(resolved, protectionGap, state, round),
       readAuthenticatedCondition(resolved, round, { keepOpenMs }),
       this.#nodes.read(pods),
-      readLostClaims(resolved),
+      readUnprotectedClaims(resolved),
     ]);
     // Stop if the guard was deleted meanwhile. Going on would recreate its metrics.
     if (this.#states.get(key) !== state) return;
@@ -324,7 +324,7 @@ export class StatusReconciler {
         closedByName,
         isInjectionInstalled,
         nodes,
-        lostClaims,
+        unprotectedClaims,
       },
       failure === undefined ? roundResult : null,
       new Date().toISOString(),

@@ -73,7 +73,7 @@ class Check {
   readonly #podEvents: readonly EventOf<'pod'>[];
   /** The life cycles of pods and PVCs, by uid. */
   readonly #lives = new Map<string, (EventOf<'pod'> | EventOf<'claim'>)[]>();
-  readonly #lostClaims: readonly Permit[];
+  readonly #unprotectedClaims: readonly Permit[];
   #permits: readonly Permit[] = [];
   #electedMeanwhile = 0;
   #unansweredByFault = 0;
@@ -87,7 +87,7 @@ class Check {
     for (const event of [...this.#podEvents, ...claims]) {
       this.#lives.set(event.uid, [...(this.#lives.get(event.uid) ?? []), event]);
     }
-    this.#lostClaims = claims.flatMap(({ member: pod, uid, t, state }) =>
+    this.#unprotectedClaims = claims.flatMap(({ member: pod, uid, t, state }) =>
       state === 'terminating' ? [{ pod, uid, t, endsAt: t, refused: false, byName: false }] : [],
     );
   }
@@ -201,7 +201,7 @@ class Check {
       }
     }
     // While no replica answered, PVCs could be deleted without a review.
-    for (const claim of this.#lostClaims) {
+    for (const claim of this.#unprotectedClaims) {
       if (claim.t < from - MARGIN_MS && this.#isOut(claim, t)) gone.set(claim.pod, 'loses its data');
     }
     gone.delete(pod);

@@ -7,7 +7,7 @@ import { parseGuardStatus } from '../../src/kubernetes/guards/guard-resource.ts'
 import { listRecordedClaims } from '../../src/kubernetes/guards/deletion-protection.ts';
 import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.ts';
 import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
-import { readLostClaims } from '../../src/status/deletion-protection.ts';
+import { readUnprotectedClaims } from '../../src/status/deletion-protection.ts';
 import { buildGuardSnapshot } from '../../src/status/guard-snapshot.ts';
 import { observe } from '../../src/status/observation.ts';
 import { StatusReconciler } from '../../src/status/status-reconciler.ts';
@@ -159,8 +159,8 @@ async function readNotes(): Promise<string> {
 
 async function readReports() {
   const resolved = await reader.resolve(api.at('EtcdGuard', 'etcd'), () => 1_000);
-  const lostClaims = await readLostClaims(resolved);
-  const snapshot = buildGuardSnapshot({ ...resolved, lostClaims, namespaceGuards: [], protectionGap: null });
+  const unprotectedClaims = await readUnprotectedClaims(resolved);
+  const snapshot = buildGuardSnapshot({ ...resolved, unprotectedClaims, namespaceGuards: [], protectionGap: null });
   const source = new KubernetesSource(reader);
   const observation = await observe(snapshot, { source });
   expect(observation.status.reason).toBe(getStatus().reason ?? null);

@@ -17,7 +17,7 @@ import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { KubernetesSource } from '../../kubernetes/guards/kubernetes-source.ts';
 import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
 import { readProtection } from '../../kubernetes/guards/unprotected-pods.ts';
-import { readLostClaims } from '../../status/deletion-protection.ts';
+import { readUnprotectedClaims } from '../../status/deletion-protection.ts';
 import { buildGuardSnapshot } from '../../status/guard-snapshot.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { NodeCache } from '../../status/placement.ts';
@@ -158,8 +158,8 @@ async function readGuards(
     const resolved = await reader.resolve(object, createTimeBudget(READ_TIMEOUT_MS, READ_TIMEOUT_MS));
     const pods = resolved.snapshot?.livePods ?? [];
     const protection = await readProtection(cachingApi, namespace, discoverWebhookScope(cachingApi), pods);
-    const [nodes, lostClaims] = await Promise.all([nodeCache.read(pods), readLostClaims(resolved)]);
-    return buildGuardSnapshot({ ...resolved, namespaceGuards, nodes, lostClaims, ...protection });
+    const [nodes, unprotectedClaims] = await Promise.all([nodeCache.read(pods), readUnprotectedClaims(resolved)]);
+    return buildGuardSnapshot({ ...resolved, namespaceGuards, nodes, unprotectedClaims, ...protection });
   };
   const semaphore = new Semaphore(MAX_CONCURRENT_READS);
   // A second list, because the guards that are not shown may still overlap with those that are.
