@@ -23,6 +23,7 @@ const answerAs = (name: string): string =>
 const PROGRAMS = {
   plugin: answerAs('plugin').replace('\n', '\ntrap "touch plugin.ended; exit" TERM\n'),
   viewer: answerAs('viewer'),
+  'quiet-viewer': answerAs('viewer').replace('\n', '\nexec 2>/dev/null\n'),
   firefox: answerAs('viewer'),
   'xdg-open': '#!/bin/sh\n./viewer; exit',
   wrapper: '#!/bin/sh\n"$@"; exit',
@@ -111,6 +112,7 @@ describe.each(
 test.each([
   "sh -c './viewer >/dev/null & ./plugin'",
   buildNodePlugin('./viewer', '2'),
+  buildNodePlugin('./quiet-viewer', '2'),
   buildNodePlugin('./viewer', '"ignore"'),
 ])('ending kubectl keeps an unknown program whose output nobody waits for: %s', async (plugin) => {
   await abort(buildKubectl(plugin), Promise.all(['plugin.started', 'viewer.started'].map(waitForFile)));
