@@ -268,7 +268,7 @@ const OTHER_REASONS: Explanations = {
   ClaimsOverridden: [
     'deletion protection covers no PVC',
     'Deletion protection is on, but each PVC that it would cover has an active break-glass annotation, and so can be deleted.',
-    'To protect a PVC again, remove the annotation: `kubectl annotate pvc PVC -n NS etcd-guard.io/break-glass- etcd-guard.io/break-glass-until-`.',
+    'To protect a PVC again, remove its annotations etcd-guard.io/break-glass and etcd-guard.io/break-glass-until.',
   ],
   NoClaimRecorded: [
     'deletion protection covers no PVC',

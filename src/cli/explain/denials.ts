@@ -228,7 +228,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'etcd-guard is busy',
       'This happens when the pods or PVCs of many etcd clusters are evicted or deleted at once. A dry run gets the same message with the reason InternalError, and is not retried.',
       'Leave the drain running: it retries by itself.',
-      'kubectl delete retries ten times before it shows this message. Run it again.',
+      'Repeat a deletion. If kubectl shows this message, it has already retried ten times.',
       'If drains or deletions take too long, give etcd-guard more CPU or more replicas (docs/performance.md#cpu).',
     ],
   ],
