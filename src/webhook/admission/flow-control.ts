@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { ExpectedError } from '../../text/error.ts';
 import type { ReviewTiming } from './request.ts';
 
@@ -86,7 +87,8 @@ export class FlowControl {
     const untilMs = arrivedAtMs + timing.timeoutMs * MAX_WAIT_SHARES[queue];
     return new Promise((resolve, reject) => {
       const start = (): void => resolve(this.#run(queue, () => review({ ...timing, arrivedAtMs, wasQueued: true })));
-      this.#waiters.add({ queue, untilMs, start, reject });
+      // Otherwise the review would continue in the trace of whichever review has scheduled the dispatch.
+      this.#waiters.add({ queue, untilMs, start: AsyncLocalStorage.bind(start), reject });
       if (this.#waiters.size === 1) this.#scheduleDispatch(DISPATCH_INTERVAL_MS);
     });
   }
