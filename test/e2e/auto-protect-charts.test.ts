@@ -157,7 +157,7 @@ async function followAdvice({ namespace }: ChartRelease, message: string): Promi
   const [, page = '', anchor = ''] = /(docs\/[\w-]+\.md)#([\w-]+)/.exec(message) ?? [];
   const sections = (await readFile(join(ROOT, page), 'utf8')).split(/^#+ /m);
   const section = sections.find((text) => text.toLowerCase().startsWith(`${anchor.replaceAll('-', ' ')}\n`)) ?? '';
-  const commands = Array.from(section.matchAll(/```sh\n(.*?)```/gs), ([, block]) => block).join('');
+  const commands = Array.from(section.matchAll(/```sh [\w-]+\n(.*?)```/gs), ([, block]) => block).join('');
   const script = commands
     .replaceAll(/\bNS\b/g, namespace)
     .replaceAll(/\bNAME\b/g, 'etcd')

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import { CHART } from '../../scripts/chart/files.ts';
+import { readBlock } from '../harness/docs/blocks.ts';
 import { listQueries } from '../../scripts/monitoring/dashboard.ts';
 import { RULES } from '../../scripts/monitoring/files.ts';
 import { readAlerts } from '../../scripts/monitoring/rules.ts';
@@ -51,8 +52,7 @@ describe('the alerts, checked by promtool', () => {
   });
 
   test('link to their runbooks after the command from the docs is run', async () => {
-    const docs = readFileSync(join(ROOT, 'docs/metrics.md'), 'utf8');
-    const [, line = ''] = /```sh\n(sed [\s\S]+?)```/.exec(docs) ?? [];
+    const line = readBlock('docs/metrics.md:runbook-urls');
     const directory = await createTemporaryDirectory('runbooks');
     await cp(join(ROOT, 'deploy'), join(directory.path, 'deploy'), { recursive: true });
     await execa('sh', ['-c', line], { cwd: directory.path });
@@ -74,8 +74,7 @@ describe('the alerts, checked by promtool', () => {
   });
 
   test('have a scrape configuration in the docs that Prometheus accepts', async () => {
-    const docs = readFileSync(join(ROOT, 'docs/metrics.md'), 'utf8');
-    const [, example = ''] = /```yaml\n(rule_files:[\s\S]+?)```/.exec(docs) ?? [];
+    const example = readBlock('docs/metrics.md:scrape-job');
     const directory = await createTemporaryDirectory('prometheus-config');
     const config = join(directory.path, 'prometheus.yaml');
     await writeFile(config, withoutDiscovery(example));
