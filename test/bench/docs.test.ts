@@ -4,7 +4,7 @@ import { PAGES, updatePage } from '../../bench/docs/pages.ts';
 import { buildPassages } from '../../bench/docs/passages.ts';
 import { resultsSchema, type Results } from '../../bench/docs/results.ts';
 import { PART_NAMES } from '../../bench/part-names.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 
 const PAGE = `Before.
 

@@ -11,7 +11,7 @@ import {
   formatDiscards,
 } from '../../bench/clients/summary.ts';
 import { judge } from '../../bench/clients/targets.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 
 const ZEROS = {
   leaderChanges: 0,

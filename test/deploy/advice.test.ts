@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { INIT } from '../../src/cli/options/init.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 
 // `init -A` includes the control plane, for which etcd-guard runs as root, and takes etcds over from auto-protect.
 test.each([

@@ -10,7 +10,7 @@ import { askMembers } from '../../src/status/observation.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../fakes/kubernetes-objects.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const NOW = '2030-01-31T12:00:00Z';

@@ -3,7 +3,8 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { listPageBlocks, readBlock } from '../harness/docs/blocks.ts';
-import { readOffSwitch, readPage } from '../harness/docs/installation-pages.ts';
+import { readOffSwitch } from '../harness/docs/off-switch.ts';
+import { readPage } from '../harness/docs/pages.ts';
 import { listKustomizations, readOwnObjects, ROOT } from './manifests.ts';
 
 describe('the off switch', () => {

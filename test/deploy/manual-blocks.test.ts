@@ -2,7 +2,7 @@
 import { globSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { listPageBlocks, type Block } from '../harness/docs/blocks.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 import { NOT_RUN } from '../harness/docs/not-run.ts';
 import { ROOT } from './manifests.ts';
 

@@ -1,7 +1,7 @@
 // The suites in test/cluster run the blocks of the repair pages on a whole cluster. These tests need no cluster.
 import { expect, test } from 'vitest';
 import { listPageBlocks } from '../harness/docs/blocks.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 
 const REPAIR_PAGES = ['docs/replace-member.md', 'docs/repair.md'];
 const BLOCKS = REPAIR_PAGES.flatMap(listPageBlocks)

@@ -1,7 +1,7 @@
 // test/cluster/operations runs the blocks of docs/tutorial.md on a whole cluster. These tests need no cluster.
 import { expect, test } from 'vitest';
 import { listPageBlocks, readBlock } from '../harness/docs/blocks.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 
 const BLOCKS = listPageBlocks('docs/tutorial.md').filter(({ language }) => language === 'sh');
 const CREATING_A_CLUSTER = new Set(['kind', 'minikube']);

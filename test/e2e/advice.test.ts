@@ -9,7 +9,7 @@ import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { fillIn } from '../harness/docs/blocks.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 import { listRunbookCommands, listRunbooks } from '../harness/docs/runbook-commands.ts';
 import { RunbookShell } from '../harness/docs/runbook-shell.ts';
 import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';

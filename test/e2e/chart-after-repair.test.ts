@@ -11,7 +11,7 @@ import { LOCK_ANNOTATION } from '../../src/restore/plan/record.ts';
 import { formatRecovery } from '../../src/restore/plan/recovery-steps.ts';
 import { findPrintedBlocks } from '../cluster/driver/terminal.ts';
 import { fillIn, readBlock, type BlockId } from '../harness/docs/blocks.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { findHelmBinary, HELM_MAJORS, type HelmMajor } from '../harness/programs/helm.ts';

@@ -10,7 +10,7 @@ import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
-import { readOffSwitchArguments } from '../harness/docs/installation-pages.ts';
+import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { until } from '../harness/processes/until.ts';

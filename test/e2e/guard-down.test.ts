@@ -11,7 +11,7 @@ import { unpackEarlierTree } from '../harness/programs/earlier-program.ts';
 import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
 import { casesNightly, describeNightly } from '../harness/runner/once.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
-import { readOffSwitchArguments } from '../harness/docs/installation-pages.ts';
+import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';

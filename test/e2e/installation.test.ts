@@ -18,7 +18,7 @@ import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
 import { readInlineCode } from '../harness/docs/inline-code.ts';
 import { Checkout } from '../harness/installations/checkout.ts';
-import { readOffSwitchArguments } from '../harness/docs/installation-pages.ts';
+import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
 import { InstalledGuard } from '../harness/installations/installed-guard.ts';
 import { casesOnce, testOnce } from '../harness/runner/once.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';

@@ -4,7 +4,7 @@ import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
 import { AutoProtected } from '../harness/installations/auto-protected.ts';
 import { getClaimName, CLAIMS } from '../harness/kubernetes/claims.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
-import { readOffSwitchArguments } from '../harness/docs/installation-pages.ts';
+import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
 import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
 import { CLUSTERS, GROUP, INSTALLATION, MEMBERS } from '../harness/operator/manifests.ts';
 import { OperatedEtcd } from '../harness/operator/operated-etcd.ts';

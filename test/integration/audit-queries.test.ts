@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { parseObjects } from '../../scripts/chart/samples.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 

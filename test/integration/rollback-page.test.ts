@@ -4,7 +4,7 @@ import { listCrdFields, readManifest } from '../harness/guard/crd-fields.ts';
 import { readEarlierFile } from '../harness/programs/earlier-program.ts';
 import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
 import { casesNightly } from '../harness/runner/once.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 
 const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { parseObjects } from '../../scripts/chart/samples.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
-import { readPage } from '../harness/docs/installation-pages.ts';
+import { readPage } from '../harness/docs/pages.ts';
 
 const PAGE = 'docs/install/webhooks.md';
 const ROWS = /(?<=^\| webhook \|.+\n.+\n)(?:\|.+\n)+/m;

@@ -4,7 +4,7 @@ import { CHART } from '../../../scripts/chart/files.ts';
 import { ROOT } from '../../deploy/manifests.ts';
 import { FAIL_FOR_ETCD, installChart, startChartReplica } from '../../harness/installations/auto-protected.ts';
 import { readEarlierFile, unpackEarlierTree } from '../../harness/programs/earlier-program.ts';
-import { readPage } from '../../harness/docs/installation-pages.ts';
+import { readPage } from '../../harness/docs/pages.ts';
 import type { KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
 import type { ManagedProcess } from '../../harness/processes/managed-process.ts';
 import type { ServiceNetwork } from '../../harness/network/service-network.ts';

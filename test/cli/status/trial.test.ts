@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { buildTrialReport, formatTrials } from '../../../src/cli/status/trial.ts';
-import { readPage } from '../../harness/docs/installation-pages.ts';
+import { readPage } from '../../harness/docs/pages.ts';
 
 const [START, RENEWED] = ['2027-01-04T09:00:00.123Z', '2027-01-11T09:00:00.456Z'];
 const EMPTY = { startTime: START, renewTime: RENEWED };

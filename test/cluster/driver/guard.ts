@@ -1,5 +1,5 @@
 import type { V1Pod } from '@kubernetes/client-node';
-import { readPage } from '../../harness/docs/installation-pages.ts';
+import { readPage } from '../../harness/docs/pages.ts';
 import type { Cluster } from './cluster.ts';
 import { getName, isReady, isTerminating, type Pods } from './pods.ts';
 import { kubectl, QUIET, run } from './programs.ts';

@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { readBlock, readShownOutput, fillIn, type BlockId } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
-import { ReaderShell } from '../../harness/docs/reader-shell.ts';
 import { listRunbookCommands } from '../../harness/docs/runbook-commands.ts';
 import { AutoProtected, DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';
+import { Checkout } from '../../harness/installations/checkout.ts';
 import { INSTALLATION } from '../../harness/operator/manifests.ts';
 import { OperatedEtcd } from '../../harness/operator/operated-etcd.ts';
 import { until } from '../../harness/processes/until.ts';
@@ -20,7 +20,7 @@ const DENIED = 'denied the request';
 
 let cluster: AutoProtected;
 let db: StatefulEtcd;
-let shell: ReaderShell;
+let checkout: Checkout;
 
 beforeAll(async () => {
   requireBinary('jq');
@@ -29,24 +29,24 @@ beforeAll(async () => {
     controllers: ['statefulset', 'clusterrole-aggregation'],
     prepare: (api) => api.apply(...INSTALLATION),
   });
-  shell = await ReaderShell.open(cluster.api, inject('program'));
+  checkout = await Checkout.create(cluster.api, { program: inject('program') });
   db = await startDiscoverableEtcd(cluster.api, 101);
   await waitUntilProtected();
 });
 
 afterAll(async () => {
-  await shell?.close();
+  await checkout?.remove();
   await db?.stop();
   await cluster?.stop();
 });
 
 function follow(id: BlockId, values: Readonly<Record<string, string>> = {}): Promise<string> {
-  return shell.paste(readBlock(id, { ...NAMES, ...values }).replace('PVC...', CLAIMS));
+  return checkout.paste(readBlock(id, { ...NAMES, ...values }).replace('PVC...', CLAIMS));
 }
 
-const listGuards = () => shell.paste('kubectl get etcdguards');
-const listNames = (kinds: string) => shell.paste(`kubectl get ${kinds} -o name`);
-const tryDeletion = (object: string) => shell.attempt(`kubectl delete ${object} --dry-run=server`);
+const listGuards = () => checkout.paste('kubectl get etcdguards');
+const listNames = (kinds: string) => checkout.paste(`kubectl get ${kinds} -o name`);
+const tryDeletion = (object: string) => checkout.show(`kubectl delete ${object} --dry-run=server`);
 const tryLeaderAs = (caller: string) => tryDeletion(`pod etcd-0 --as-group=system:masters ${caller}`);
 const readGuard = () => cluster.api.admin.get(GUARD);
 const patchGuard = (spec: object) => cluster.api.admin.patch(GUARD, { spec });
@@ -76,8 +76,8 @@ describe('everyday tasks', () => {
   });
 
   test("the RoleBinding lets a namespace's admin change an EtcdGuard", async () => {
-    await shell.paste('kubectl create rolebinding admin --clusterrole=admin --user=kim');
-    const patch = () => shell.attempt(`kubectl patch etcdguard etcd --as=kim --type=merge -p '{}'`);
+    await checkout.paste('kubectl create rolebinding admin --clusterrole=admin --user=kim');
+    const patch = () => checkout.show(`kubectl patch etcdguard etcd --as=kim --type=merge -p '{}'`);
     await expect.poll(patch, POLL).toContain('cannot patch');
     await follow('docs/deletion-protection.md:grant-edit', { USER: 'kim' });
     await expect.poll(patch, POLL).toContain('patched');
@@ -95,7 +95,9 @@ describe('everyday tasks', () => {
     await follow('docs/operating.md:break-glass', { POD: 'etcd-1' });
     const id = 'docs/operating.md:delete-pod';
     const [warning = ''] = readShownOutput(id).split('\n');
-    expect(await follow(id, { POD: 'etcd-1' })).toContain(`${warning}\npod "etcd-1" deleted`);
+    expect(await checkout.show(readBlock(id, { ...NAMES, POD: 'etcd-1' }))).toContain(
+      `${warning}\npod "etcd-1" deleted`,
+    );
     await waitUntilProtected();
   });
 
@@ -104,15 +106,15 @@ describe('everyday tasks', () => {
     ['pvc', 'data-etcd-0', 'persistentvolumeclaims'],
   ])('break-glass on a %s that is not deleted expires, and the runbook removes it', async (kind, POD, resource) => {
     const forKind = (commands: string) => commands.replace('annotate pod', `annotate ${kind}`);
-    await shell.paste(forKind(readBlock('docs/operating.md:break-glass', { ...NAMES, POD })));
+    await checkout.paste(forKind(readBlock('docs/operating.md:break-glass', { ...NAMES, POD })));
     expect(await tryDeletion(`${kind} ${POD}`)).not.toContain(DENIED);
     const path = `/api/v1/namespaces/default/${resource}/${POD}`;
     expect(await readMinutesLeft(path, 'etcd-guard.io/break-glass-until')).toBe(15);
 
     const [list = '', remove = ''] = listRunbookCommands('EtcdGuardBreakGlassUsed.md').slice(-2);
-    expect(await shell.paste(list)).toBe(`default/${POD}`);
-    await shell.paste(forKind(fillIn(remove, { ...NAMES, POD })));
-    expect(await shell.paste(list)).toBe('');
+    expect(await checkout.paste(list)).toBe(`default/${POD}`);
+    await checkout.paste(forKind(fillIn(remove, { ...NAMES, POD })));
+    expect(await checkout.paste(list)).toBe('');
     expect(await tryDeletion(`${kind} ${POD}`)).toContain(DENIED);
   });
 
@@ -120,7 +122,7 @@ describe('everyday tasks', () => {
     const { handOff } = Object((await cluster.api.admin.get(GUARD)).spec?.['policy']);
     await patchGuard({ policy: { handOff: [] } });
     await db.etcd.moveLeader('etcd-2');
-    await shell.paste(
+    await checkout.paste(
       readInlineCode('docs/runbooks/EtcdGuardInjectionIncomplete.md', 'kubectl -n NS rollout restart', NAMES),
     );
     await expect.poll(() => follow('docs/operating.md:describe-rollout'), POLL).toMatch(/RolloutHeld .*etcd-2/);
@@ -133,8 +135,8 @@ describe('everyday tasks', () => {
 
 describe('lifting the protection', () => {
   test('the exemption applies to the listed user and group, and to nobody else', async () => {
-    await shell.save('exempt.yaml', readBlock('docs/lift-protection.md:exempt'));
-    await shell.paste('kubectl patch etcdguard etcd --type=merge --patch-file=exempt.yaml');
+    await checkout.write('exempt.yaml', readBlock('docs/lift-protection.md:exempt'));
+    await checkout.paste('kubectl patch etcdguard etcd --type=merge --patch-file=exempt.yaml');
     expect(await tryLeaderAs('--as=system:serviceaccount:operators:etcd-operator')).toContain('"etcd-0" deleted');
     expect(await tryLeaderAs('--as=kim --as-group=etcd-admins')).toContain('"etcd-0" deleted');
     expect(await tryLeaderAs('--as=kim')).toContain(DENIED);
@@ -145,14 +147,14 @@ describe('lifting the protection', () => {
     await follow('docs/lift-protection.md:disable-namespace');
     await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
     expect(await tryDeletion('pod/etcd-0 pvc/data-etcd-0')).not.toContain(DENIED);
-    await shell.paste('kubectl label namespace default --overwrite etcd-guard.io/protect=auto');
+    await checkout.paste('kubectl label namespace default --overwrite etcd-guard.io/protect=auto');
     await waitUntilProtected();
   });
 
   test("the StatefulSet's label removes the EtcdGuard", async () => {
-    await shell.paste(readInlineCode('docs/auto-protect.md', 'kubectl label statefulset', NAMES));
+    await checkout.paste(readInlineCode('docs/auto-protect.md', 'kubectl label statefulset', NAMES));
     await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
-    await shell.paste('kubectl label statefulset etcd etcd-guard.io/protect-');
+    await checkout.paste('kubectl label statefulset etcd etcd-guard.io/protect-');
     await waitUntilProtected();
   });
 });
@@ -160,19 +162,20 @@ describe('lifting the protection', () => {
 describe('stopping etcd', () => {
   test('needs no suspension with the policy that auto-protect writes', async () => {
     expect(await follow('docs/remove-etcd.md:read-policy')).toBe('Allow');
-    expect(await follow('docs/remove-etcd.md:scale-to-zero')).toContain('(policy.shutdown: Allow): etcd stops.');
+    const shown = await checkout.show(readBlock('docs/remove-etcd.md:scale-to-zero', NAMES));
+    expect(shown).toContain('(policy.shutdown: Allow): etcd stops.');
     await expect.poll(() => listNames('pods'), POLL).toBe('');
-    await shell.paste('kubectl scale statefulset etcd --replicas=3');
+    await checkout.paste('kubectl scale statefulset etcd --replicas=3');
     await waitUntilProtected();
   });
 
   test('by mistake, with a StatefulSet that owns its PVCs, loses no PVC after the steps for the recovery', async () => {
     const retention = { spec: { persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' } } };
     await cluster.api.admin.patch('/apis/apps/v1/namespaces/default/statefulsets/etcd', retention);
-    const readClaims = (field: string) => shell.paste(`kubectl get pvc -o jsonpath='{.items[*].metadata.${field}}'`);
+    const readClaims = (field: string) => checkout.paste(`kubectl get pvc -o jsonpath='{.items[*].metadata.${field}}'`);
     await expect.poll(() => readClaims('ownerReferences[*].name'), POLL).toBe('etcd etcd etcd');
     const uids = await readClaims('uid');
-    await shell.paste('kubectl delete statefulset etcd');
+    await checkout.paste('kubectl delete statefulset etcd');
     await expect.poll(() => listNames('pods'), POLL).toBe('');
 
     await db.apply();
@@ -210,7 +213,7 @@ describe("init's manifests", () => {
 describe('removing etcd', () => {
   test('also removes an automatic EtcdGuard, without a command for it', async () => {
     await patchGuard({ suspend: false, policy: { deletionProtection: false } });
-    await until('the EtcdGuard is deleted', () => shell.paste('kubectl delete etcdguard etcd'));
+    await until('the EtcdGuard is deleted', () => checkout.paste('kubectl delete etcdguard etcd'));
     await waitUntilProtected();
 
     await follow('docs/remove-etcd.md:scale-to-zero');
@@ -228,6 +231,6 @@ test("the label on an operator's Service removes the EtcdGuard", async () => {
   onTestFinished(() => operated.stop());
   await operated.create('GarbageCollector');
   await expect.poll(listGuards, POLL).toMatch(/operated .* 3\/3 /);
-  await shell.paste(readInlineCode('docs/auto-protect.md', 'kubectl label service', { ...NAMES, NAME: 'operated' }));
+  await checkout.paste(readInlineCode('docs/auto-protect.md', 'kubectl label service', { ...NAMES, NAME: 'operated' }));
   await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
 });

@@ -4,12 +4,13 @@
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock } from '../../harness/docs/blocks.ts';
-import { CheckoutShell } from '../../harness/docs/checkout-shell.ts';
-import { readPage } from '../../harness/docs/installation-pages.ts';
+import { readPage } from '../../harness/docs/pages.ts';
 import { PROTECTED } from '../../harness/guard/admission-webhook.ts';
+import { Checkout } from '../../harness/installations/checkout.ts';
 import { GuardedEtcd } from '../../harness/installations/guarded-cluster.ts';
 import { InstalledGuard } from '../../harness/installations/installed-guard.ts';
 import { until } from '../../harness/processes/until.ts';
+import { findHelmBinary } from '../../harness/programs/helm.ts';
 import { requireBinary } from '../../harness/programs/require-binary.ts';
 
 const POLL = { timeout: 90_000, interval: 500 };
@@ -18,19 +19,19 @@ const REPLACE_CA = readBlock('docs/certificates.md:replace-ca');
 const OWN_CERTIFICATE = readBlock('docs/certificates.md:own-certificate', { CHART });
 
 let cluster: InstalledGuard;
-let shell: CheckoutShell;
+let checkout: Checkout;
 let etcd: GuardedEtcd | undefined;
 
 beforeAll(async () => {
   requireBinary('openssl');
   cluster = await InstalledGuard.start({ [packageJson.version]: inject('program') });
-  shell = await CheckoutShell.open(cluster.api, inject('program'));
+  checkout = await Checkout.create(cluster.api, { program: inject('program'), helm: await findHelmBinary(4) });
 });
 
 afterAll(async () => {
   await etcd?.stop();
   await cluster?.stop();
-  await shell?.close();
+  await checkout?.remove();
 });
 
 /** Waits until the API server accepts etcd-guard's certificate, and so gets its denial. */
@@ -56,13 +57,13 @@ async function protectEtcd(): Promise<void> {
 async function listCaBundles(): Promise<readonly string[]> {
   const template = "'{range .items[*].webhooks[*]}{.clientConfig.caBundle},{end}'";
   const kinds = 'validatingwebhookconfigurations,mutatingwebhookconfigurations';
-  const text = await shell.paste(`kubectl get ${kinds} -o jsonpath=${template}`);
+  const text = await checkout.paste(`kubectl get ${kinds} -o jsonpath=${template}`);
   return [...new Set(text.split(',').slice(0, -1))].map((bundle) => atob(bundle).trim());
 }
 
 async function expectNewCa(commands: string): Promise<void> {
   const [old = 'none'] = await listCaBundles();
-  await shell.paste(commands);
+  await checkout.paste(commands);
   await waitForDenial();
   await expect.poll(listCaBundles, POLL).toEqual([expect.stringContaining('BEGIN CERTIFICATE')]);
   expect((await listCaBundles()).join()).not.toContain(old);
@@ -70,13 +71,13 @@ async function expectNewCa(commands: string): Promise<void> {
 
 async function expectTrusted(file: string): Promise<void> {
   await waitForDenial();
-  expect(await listCaBundles()).toEqual([(await shell.read(file)).trim()]);
+  expect(await listCaBundles()).toEqual([(await checkout.read(file)).trim()]);
 }
 
 async function apply(...names: readonly string[]): Promise<void> {
   const components = ['exclusive-locks', 'injection', ...names].map((name) => `../deploy/webhook/components/${name}`);
-  await shell.write('local/kustomization.yaml', JSON.stringify({ resources: ['../deploy/webhook'], components }));
-  await shell.paste('kubectl apply -k local');
+  await checkout.write('local/kustomization.yaml', JSON.stringify({ resources: ['../deploy/webhook'], components }));
+  await checkout.paste('kubectl apply -k local');
 }
 
 describe('with kustomize, locks and injection', { timeout: 300_000 }, () => {
@@ -84,24 +85,24 @@ describe('with kustomize, locks and injection', { timeout: 300_000 }, () => {
     await apply();
     await protectEtcd();
   }, 180_000);
-  afterAll(() => shell.paste('scripts/uninstall.sh'), 180_000);
+  afterAll(() => checkout.paste('scripts/uninstall.sh'), 180_000);
 
   test('the CA is replaced immediately, and the old one is no longer trusted', async () => {
     await expectNewCa(REPLACE_CA.replaceAll('DIRECTORY', 'local'));
   });
 
   test('all webhooks trust a certificate of your own', async () => {
-    await shell.paste(OWN_CERTIFICATE.split('\n')[0] ?? '');
+    await checkout.paste(OWN_CERTIFICATE.split('\n')[0] ?? '');
     await apply('given-certificate');
-    await shell.paste('kubectl -n etcd-guard rollout status deployment/etcd-guard');
-    await shell.paste(readBlock('docs/certificates.md:patch-ca-bundle', { FILE: 'certificates/ca.crt' }));
+    await checkout.paste('kubectl -n etcd-guard rollout status deployment/etcd-guard');
+    await checkout.paste(readBlock('docs/certificates.md:patch-ca-bundle', { FILE: 'certificates/ca.crt' }));
     await expectTrusted('certificates/ca.crt');
   });
 
   test('all webhooks trust both CAs while the CA is replaced', async () => {
-    await shell.paste(readBlock('docs/certificates.md:new-ca'));
-    await shell.paste(readBlock('docs/certificates.md:patch-ca-bundle', { FILE: 'both-cas.crt' }));
-    await shell.paste('kubectl apply -k local');
+    await checkout.paste(readBlock('docs/certificates.md:new-ca'));
+    await checkout.paste(readBlock('docs/certificates.md:patch-ca-bundle', { FILE: 'both-cas.crt' }));
+    await checkout.paste('kubectl apply -k local');
     await expectTrusted('both-cas.crt');
   });
 });
@@ -109,7 +110,7 @@ describe('with kustomize, locks and injection', { timeout: 300_000 }, () => {
 // documented-changes.test.ts runs the same commands with the Helm that has installed the release.
 describe('with Helm 4, on a release that Helm 3 has installed', { timeout: 300_000 }, () => {
   beforeAll(async () => {
-    await shell.paste(readBlock('docs/tutorial.md:install'), 3);
+    await checkout.paste(readBlock('docs/tutorial.md:install').replace('helm', await findHelmBinary(3)));
     await protectEtcd();
   }, 180_000);
 
@@ -120,10 +121,10 @@ describe('with Helm 4, on a release that Helm 3 has installed', { timeout: 300_0
   });
 
   test('all webhooks trust a certificate of your own, and then a second CA too', async () => {
-    await shell.paste(OWN_CERTIFICATE);
+    await checkout.paste(OWN_CERTIFICATE);
     await expectTrusted('certificates/ca.crt');
-    await shell.paste(readBlock('docs/certificates.md:new-ca'));
-    await shell.paste(readBlock('docs/certificates.md:ca-bundle', { CHART, FILE: 'both-cas.crt' }));
+    await checkout.paste(readBlock('docs/certificates.md:new-ca'));
+    await checkout.paste(readBlock('docs/certificates.md:ca-bundle', { CHART, FILE: 'both-cas.crt' }));
     await expectTrusted('both-cas.crt');
   });
 });

@@ -4,24 +4,25 @@ import { join } from 'node:path';
 import { expect, inject, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { readBlock } from '../../harness/docs/blocks.ts';
-import { CheckoutShell } from '../../harness/docs/checkout-shell.ts';
 import { PROTECTED } from '../../harness/guard/admission-webhook.ts';
+import { Checkout } from '../../harness/installations/checkout.ts';
 import { GUARD_USER, GuardedEtcd } from '../../harness/installations/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
 import { findFreePort } from '../../harness/network/loopback.ts';
 import { startServiceNetwork } from '../../harness/network/service-network.ts';
 import { ManagedProcess } from '../../harness/processes/managed-process.ts';
 import { createTemporaryDirectory } from '../../harness/processes/reaper.ts';
+import { findHelmBinary } from '../../harness/programs/helm.ts';
 import { requireBinary } from '../../harness/programs/require-binary.ts';
 
 const POLL = { timeout: 90_000, interval: 500 };
 const CLIENT_CA = readBlock('docs/security.md:client-ca');
 
 /** Starts a replica with the Deployment's arguments and its ConfigMap, and returns the address for reviews. */
-async function startReplica(api: KubeApiserver, shell: CheckoutShell): Promise<string> {
+async function startReplica(api: KubeApiserver, checkout: Checkout): Promise<string> {
   const read = (object: string, path: string) =>
-    shell.paste(`kubectl get ${object} -n etcd-guard -o 'jsonpath={${path}}'`);
-  await shell.write(
+    checkout.paste(`kubectl get ${object} -n etcd-guard -o 'jsonpath={${path}}'`);
+  await checkout.write(
     'etc/etcd-guard/client-ca/ca.crt',
     await read('configmap/etcd-guard-client-ca', String.raw`.data.ca\.crt`),
   );
@@ -32,7 +33,7 @@ async function startReplica(api: KubeApiserver, shell: CheckoutShell): Promise<s
       .array(z.string())
       .parse(deployed)
       .filter((arg) => !/^--(?:metrics-)?listen=/.test(arg))
-      .map((arg) => arg.replace('=/etc/', `=${shell.path}/etc/`)),
+      .map((arg) => arg.replace('=/etc/', `=${checkout.path}/etc/`)),
     `--kubeconfig=${await api.writeKubeconfig({ user: GUARD_USER })}`,
     `--listen=${reviews}`,
     `--metrics-listen=${metrics}`,
@@ -53,12 +54,12 @@ test('only an API server that is set up as the page says gets an answer', { time
   const configuration = join(directory.path, 'admission.yaml');
   await writeFile(configuration, 'apiVersion: apiserver.config.k8s.io/v1\nkind: AdmissionConfiguration\n');
   const api = await startKubeApiserver({ args: [...network.args, `--admission-control-config-file=${configuration}`] });
-  const shell = await CheckoutShell.open(api, inject('program'));
+  const checkout = await Checkout.create(api, { program: inject('program'), helm: await findHelmBinary() });
   onTestFinished(async () => {
     await Promise.all([api.stop(), network.close()]);
-    await Promise.all([shell.close(), directory.remove()]);
+    await Promise.all([checkout.remove(), directory.remove()]);
   });
-  await shell.paste('helm install etcd-guard deploy/chart -n etcd-guard --create-namespace');
+  await checkout.paste('helm install etcd-guard deploy/chart -n etcd-guard --create-namespace');
   const etcd = await GuardedEtcd.start({ api }, { name: 'etcd', firstHost: 201 });
   onTestFinished(() => etcd.stop());
   await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
@@ -66,24 +67,27 @@ test('only an API server that is set up as the page says gets an answer', { time
     (await api.kubectl('delete', 'pod', (await etcd.etcd.waitForLeader()).name, '--dry-run=server')).stderr;
 
   // Step 5 comes too early here, to see the error that the page quotes.
-  await shell.paste(CLIENT_CA);
-  await shell.paste('helm upgrade etcd-guard deploy/chart -n etcd-guard --set clientCertificate.enabled=true');
-  network.endpoints.add(await startReplica(api, shell));
+  await checkout.paste(CLIENT_CA);
+  await checkout.paste('helm upgrade etcd-guard deploy/chart -n etcd-guard --set clientCertificate.enabled=true');
+  network.endpoints.add(await startReplica(api, checkout));
   await expect.poll(deleteLeader, POLL).toContain('the server has asked for the client to provide credentials');
 
-  const relocate = (text: string): string => text.replaceAll('/etc/', `${shell.path}/etc/`);
+  const relocate = (text: string): string => text.replaceAll('/etc/', `${checkout.path}/etc/`);
   await writeFile(configuration, relocate(readBlock('docs/security.md:admission-configuration')));
-  await shell.write('etc/kubernetes/webhooks.kubeconfig', relocate(readBlock('docs/security.md:webhooks-kubeconfig')));
+  await checkout.write(
+    'etc/kubernetes/webhooks.kubeconfig',
+    relocate(readBlock('docs/security.md:webhooks-kubeconfig')),
+  );
   const mountAndRestart = async (): Promise<void> => {
-    await shell.paste('mkdir -p etc/kubernetes/pki && cp webhooks.crt webhooks.key etc/kubernetes/pki');
+    await checkout.paste('mkdir -p etc/kubernetes/pki && cp webhooks.crt webhooks.key etc/kubernetes/pki');
     await api.restart();
   };
   await mountAndRestart();
   await expect.poll(deleteLeader, POLL).toContain('leads etcd cluster default/etcd');
 
-  const first = await shell.read('webhooks.crt');
-  await shell.paste(/^openssl x509 .*\n.*/m.exec(CLIENT_CA)?.[0] ?? 'false');
-  expect(await shell.read('webhooks.crt')).not.toBe(first);
+  const first = await checkout.read('webhooks.crt');
+  await checkout.paste(/^openssl x509 .*\n.*/m.exec(CLIENT_CA)?.[0] ?? 'false');
+  expect(await checkout.read('webhooks.crt')).not.toBe(first);
   await mountAndRestart();
   await expect.poll(deleteLeader, POLL).toContain('leads etcd cluster default/etcd');
 });

@@ -1,49 +1,50 @@
 // Runs the commands of docs/control-plane.md. Each test starts from the state that the one above it has left.
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { readBlock } from '../../harness/docs/blocks.ts';
-import { CheckoutShell } from '../../harness/docs/checkout-shell.ts';
+import { Checkout } from '../../harness/installations/checkout.ts';
+import { findHelmBinary } from '../../harness/programs/helm.ts';
 import { ControlPlane } from '../../harness/workloads/control-plane.ts';
 
 const POLL = { timeout: 90_000, interval: 1_000 };
 
 let plane: ControlPlane;
-let shell: CheckoutShell;
+let checkout: Checkout;
 
 beforeAll(async () => {
   plane = await ControlPlane.startUnprotected(inject('program'), 171, { likeKubeadm: true });
-  shell = await CheckoutShell.open(plane.cluster.api, inject('program'));
+  checkout = await Checkout.create(plane.cluster.api, { program: inject('program'), helm: await findHelmBinary(4) });
 }, 180_000);
 
 afterAll(async () => {
   await plane?.stop();
-  await shell?.close();
+  await checkout?.remove();
 });
 
 async function countDrainableNodes(): Promise<number> {
-  const table = await shell.paste(readBlock('docs/control-plane.md:check'));
+  const table = await checkout.paste(readBlock('docs/control-plane.md:check'));
   return table.match(/^cp-\d +\S+ +yes\b/gm)?.length ?? 0;
 }
 
 async function expectDrainable(): Promise<void> {
   await plane.waitUntilWhole();
-  await expect.poll(() => shell.paste(readBlock('docs/control-plane.md:healthy')), POLL).toContain('3/3');
+  await expect.poll(() => checkout.paste(readBlock('docs/control-plane.md:healthy')), POLL).toContain('3/3');
   await expect.poll(countDrainableNodes, POLL).toBe(3);
 }
 
 function readPodSpec(): Promise<string> {
-  return shell.paste("kubectl get deployment/etcd-guard -n etcd-guard -o 'jsonpath={.spec.template.spec}'");
+  return checkout.paste("kubectl get deployment/etcd-guard -n etcd-guard -o 'jsonpath={.spec.template.spec}'");
 }
 
 /** Removes the protection, and returns what is left. */
 async function remove(): Promise<string> {
-  await shell.paste(readBlock('docs/control-plane.md:remove'));
-  return shell.paste('kubectl get etcdguards,deployments -A -o name');
+  await checkout.paste(readBlock('docs/control-plane.md:remove'));
+  return checkout.paste('kubectl get etcdguards,deployments -A -o name');
 }
 
 describe('docs/control-plane.md', { timeout: 300_000 }, () => {
   test("init protects the members, and gives etcd-guard the nodes' certificate, also when it is repeated", async () => {
     const init = readBlock('docs/control-plane.md:init');
-    await shell.paste(init + init);
+    await checkout.paste(init + init);
     await expectDrainable();
     const pod = await readPodSpec();
     expect(pod.match(/--control-plane-cert=/g)).toHaveLength(1);
@@ -54,10 +55,10 @@ describe('docs/control-plane.md', { timeout: 300_000 }, () => {
     await plane.etcd.moveLeader('cp-1');
     await plane.etcd.stopMember('cp-3');
     expect(await plane.tryEvictionFrom('cp-2')).toContain("Node cp-2 can't be drained yet");
-    expect(await shell.paste(readBlock('docs/control-plane.md:skip-stand-in'))).toContain('node/cp-2 drained');
+    expect(await checkout.paste(readBlock('docs/control-plane.md:skip-stand-in'))).toContain('node/cp-2 drained');
     expect(await plane.listStandIns()).toHaveLength(3);
     await plane.etcd.restartMember('cp-3');
-    await shell.paste('kubectl uncordon cp-2');
+    await checkout.paste('kubectl uncordon cp-2');
   });
 
   test('deleting the namespace removes the stand-ins and their EtcdGuard', async () => {
@@ -65,21 +66,21 @@ describe('docs/control-plane.md', { timeout: 300_000 }, () => {
   });
 
   test('the manifests protect the members without init, and are removed in the same way', async () => {
-    await shell.paste(readBlock('docs/control-plane.md:stand-ins'));
+    await checkout.paste(readBlock('docs/control-plane.md:stand-ins'));
     await expectDrainable();
     const budget = "kubectl get pdb -n etcd-control-plane -o 'jsonpath={..expectedPods} {..disruptionsAllowed}'";
-    await expect.poll(() => shell.paste(budget), POLL).toBe('3 1');
+    await expect.poll(() => checkout.paste(budget), POLL).toBe('3 1');
     expect(await remove()).toBe('deployment.apps/etcd-guard');
   });
 
   test("Helm 4 undoes init's changes only with --force-conflicts, and init makes them again", async () => {
     const upgrade = 'helm upgrade etcd-guard deploy/chart -n etcd-guard --reset-then-reuse-values';
-    await shell.paste('scripts/uninstall.sh\nhelm install etcd-guard deploy/chart -n etcd-guard --create-namespace');
-    await shell.paste(readBlock('docs/control-plane.md:init'));
-    await expect(shell.paste(upgrade)).rejects.toThrow('conflict occurred');
-    await shell.paste(`${upgrade} --force-conflicts`);
+    await checkout.paste('scripts/uninstall.sh\nhelm install etcd-guard deploy/chart -n etcd-guard --create-namespace');
+    await checkout.paste(readBlock('docs/control-plane.md:init'));
+    await expect(checkout.paste(upgrade)).rejects.toThrow('conflict occurred');
+    await checkout.paste(`${upgrade} --force-conflicts`);
     expect(await readPodSpec()).not.toContain('--control-plane-cert=');
-    await shell.paste(readBlock('docs/control-plane.md:init'));
+    await checkout.paste(readBlock('docs/control-plane.md:init'));
     expect(await readPodSpec()).toContain('--control-plane-cert=');
   });
 });

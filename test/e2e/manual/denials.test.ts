@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { parseVolumeRecords } from '../../../src/kubernetes/guards/volume-records.ts';
 import { fillIn, readBlock, readShownOutput } from '../../harness/docs/blocks.ts';
-import { readPage } from '../../harness/docs/installation-pages.ts';
+import { readPage } from '../../harness/docs/pages.ts';
 import { RunbookShell } from '../../harness/docs/runbook-shell.ts';
 import { addMember, readMemberList } from '../../harness/etcd/member-list.ts';
 import { AutoProtected, DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';

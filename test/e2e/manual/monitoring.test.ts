@@ -2,15 +2,16 @@
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock } from '../../harness/docs/blocks.ts';
-import { CheckoutShell } from '../../harness/docs/checkout-shell.ts';
+import { Checkout } from '../../harness/installations/checkout.ts';
 import { InstalledGuard } from '../../harness/installations/installed-guard.ts';
+import { findHelmBinary } from '../../harness/programs/helm.ts';
 
 const GROUP = 'monitoring.coreos.com';
 const RUNBOOK = '"runbook_url":"https://git.example.com/etcd-guard/blob/main/docs/runbooks/EtcdGuardDown.md"';
 const MINUTES = { timeout: 300_000 };
 
 let cluster: InstalledGuard;
-let shell: CheckoutShell;
+let checkout: Checkout;
 
 /** Returns a CRD that accepts any object of this kind. */
 function buildCrd(kind: string, plural: string): unknown {
@@ -26,29 +27,29 @@ function buildCrd(kind: string, plural: string): unknown {
 
 beforeAll(async () => {
   cluster = await InstalledGuard.start({ [packageJson.version]: inject('program') });
-  shell = await CheckoutShell.open(cluster.api, inject('program'));
+  checkout = await Checkout.create(cluster.api, { program: inject('program'), helm: await findHelmBinary() });
   await cluster.api.apply(
     buildCrd('Prometheus', 'prometheuses'),
     buildCrd('PodMonitor', 'podmonitors'),
     buildCrd('PrometheusRule', 'prometheusrules'),
   );
-  await shell.paste('kubectl wait crds --all --for=condition=Established');
+  await checkout.paste('kubectl wait crds --all --for=condition=Established');
   await cluster.api.admin.create(`/apis/${GROUP}/v1/namespaces/default/prometheuses`, {
     apiVersion: `${GROUP}/v1`,
     kind: 'Prometheus',
     metadata: { name: 'main' },
     spec: { podMonitorSelector: { matchLabels: { release: 'stack' } } },
   });
-  await shell.paste(readBlock('docs/metrics.md:runbook-urls'));
+  await checkout.paste(readBlock('docs/metrics.md:runbook-urls'));
 }, 180_000);
 
 afterAll(async () => {
   await cluster?.stop();
-  await shell?.close();
+  await checkout?.remove();
 });
 
 async function findRelease(): Promise<string> {
-  return (await shell.paste(readBlock('docs/metrics.md:release-name'))).split(/\s+/).at(-1) ?? '';
+  return (await checkout.paste(readBlock('docs/metrics.md:release-name'))).split(/\s+/).at(-1) ?? '';
 }
 
 /** Returns the objects that this Prometheus selects, as compact JSON. */
@@ -60,35 +61,35 @@ async function readSelected(): Promise<string> {
 }
 
 test('with Helm, Prometheus selects the renamed job and rules that link to their runbooks', MINUTES, async () => {
-  await shell.paste(readBlock('docs/tutorial.md:install'));
-  await shell.paste(readBlock('docs/metrics.md:monitoring', { RELEASE: await findRelease() }));
+  await checkout.paste(readBlock('docs/tutorial.md:install'));
+  await checkout.paste(readBlock('docs/metrics.md:monitoring', { RELEASE: await findRelease() }));
   const selected = await readSelected();
   expect(selected).toContain('"replacement":"quorum-guard"');
   expect(selected).toContain(RUNBOOK);
   expect(selected).not.toContain('"runbook":');
-  await shell.paste('helm uninstall etcd-guard -n etcd-guard\nscripts/uninstall.sh');
+  await checkout.paste('helm uninstall etcd-guard -n etcd-guard\nscripts/uninstall.sh');
   expect(await readSelected()).toBe('[]');
 });
 
 test('with kustomize, Prometheus selects the same', MINUTES, async () => {
   const additions = readBlock('docs/metrics.md:monitoring-components', { RELEASE: await findRelease() });
-  await shell.write('local/kustomization.yaml', `resources: [../deploy]\n${additions}`);
-  await shell.paste('kubectl apply -k local');
+  await checkout.write('local/kustomization.yaml', `resources: [../deploy]\n${additions}`);
+  await checkout.paste('kubectl apply -k local');
   const selected = await readSelected();
   expect(selected).toContain('"replacement":"quorum-guard"');
   expect(selected).toContain(RUNBOOK);
 });
 
 test("the components of docs/security.md give the PodMonitor the metrics port's token", MINUTES, async () => {
-  await shell.paste(readBlock('docs/security.md:metrics-secrets'));
-  await shell.write(
+  await checkout.paste(readBlock('docs/security.md:metrics-secrets'));
+  await checkout.write(
     'local/kustomization.yaml',
     `resources: [../deploy]\n${readBlock('docs/security.md:metrics-components')}`,
   );
-  await shell.paste('kubectl apply -k local');
-  const secret = await shell.paste(
+  await checkout.paste('kubectl apply -k local');
+  const secret = await checkout.paste(
     "kubectl get podmonitor/etcd-guard -n etcd-guard -o 'jsonpath={..credentials.name}'",
   );
-  const token = await shell.paste(`kubectl get secret/${secret} -n etcd-guard -o 'jsonpath={.data.token}'`);
-  expect(atob(token)).toBe(await shell.read('token'));
+  const token = await checkout.paste(`kubectl get secret/${secret} -n etcd-guard -o 'jsonpath={.data.token}'`);
+  expect(atob(token)).toBe(await checkout.read('token'));
 });

@@ -4,11 +4,12 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock, type BlockId } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
-import { ReaderShell } from '../../harness/docs/reader-shell.ts';
 import { FAIL_FOR_ETCD } from '../../harness/installations/auto-protected.ts';
+import { Checkout } from '../../harness/installations/checkout.ts';
 import { InstalledGuard } from '../../harness/installations/installed-guard.ts';
 import { startKubelet, type Kubelet, type RunningPod } from '../../harness/kubernetes/kubelet.ts';
 import { until } from '../../harness/processes/until.ts';
+import { findHelmBinary } from '../../harness/programs/helm.ts';
 import { requireBinary } from '../../harness/programs/require-binary.ts';
 
 const POLL = { timeout: 120_000, interval: 1_000 };
@@ -17,31 +18,31 @@ const NODE = 'node-a';
 
 let cluster: InstalledGuard;
 let kubelet: Kubelet;
-let shell: ReaderShell;
+let checkout: Checkout;
 
 beforeAll(async () => {
   requireBinary('jq');
   cluster = await InstalledGuard.start({ [packageJson.version]: inject('program') });
   kubelet = await startKubelet({ api: cluster.api, nodeName: NODE, run: runNothing });
-  shell = await ReaderShell.open(cluster.api, inject('program'));
-  await shell.save(
+  checkout = await Checkout.create(cluster.api, { program: inject('program'), helm: await findHelmBinary() });
+  await checkout.write(
     'values.yaml',
     readBlock('docs/locks.md:more-kinds-values') + readBlock('docs/remove-etcd.md:downscaler'),
   );
-  await shell.paste(`helm install etcd-guard deploy/chart -n etcd-guard --create-namespace -f values.yaml \
+  await checkout.paste(`helm install etcd-guard deploy/chart -n etcd-guard --create-namespace -f values.yaml \
     --set=autoProtect.enabled=true,${FAIL_FOR_ETCD},injection.enabled=true,roleFloor.enabled=true`);
   await cluster.waitForRollout();
 });
 
 afterAll(async () => {
-  await shell?.close();
+  await checkout?.remove();
   await kubelet?.stop();
   await cluster?.stop();
 });
 
-const tryChange = () => shell.attempt('kubectl annotate cronjob report -n locked a=b --dry-run=server');
-const tryDeletion = (NS: string, POD: string) => shell.attempt(readBlock('docs/guard-down.md:dry-run', { NS, POD }));
-const follow = (id: BlockId, values: Readonly<Record<string, string>> = {}) => shell.paste(readBlock(id, values));
+const tryChange = () => checkout.show('kubectl annotate cronjob report -n locked a=b --dry-run=server');
+const tryDeletion = (NS: string, POD: string) => checkout.show(readBlock('docs/guard-down.md:dry-run', { NS, POD }));
+const follow = (id: BlockId, values: Readonly<Record<string, string>> = {}) => checkout.paste(readBlock(id, values));
 
 function runNothing(): Promise<RunningPod> {
   return Promise.resolve({ stop: () => Promise.resolve() });
@@ -55,8 +56,8 @@ async function runPod(namespace: string, name: string, labels: string): Promise<
   const overrides = JSON.stringify({ spec: { nodeName: NODE } });
   const create = `kubectl run ${name} -n ${namespace} --image=etcd --labels=${labels} --overrides='${overrides}'`;
   // The namespace's service account may not exist yet.
-  await until(`${name} is created`, () => shell.paste(create));
-  await shell.paste(`kubectl wait pod/${name} -n ${namespace} --for=condition=Ready --timeout=100s`);
+  await until(`${name} is created`, () => checkout.paste(create));
+  await checkout.paste(`kubectl wait pod/${name} -n ${namespace} --for=condition=Ready --timeout=100s`);
 }
 
 test("the downscaler's annotation is on the Deployment", async () => {
@@ -65,10 +66,10 @@ test("the downscaler's annotation is on the Deployment", async () => {
 });
 
 test('a replica creates the deleted Lease again, as the runbook says', async () => {
-  const readUid = () => shell.attempt('kubectl get lease etcd-guard-status -n etcd-guard -o jsonpath={.metadata.uid}');
+  const readUid = () => checkout.show('kubectl get lease etcd-guard-status -n etcd-guard -o jsonpath={.metadata.uid}');
   await expect.poll(readUid, POLL).toMatch(/^[\da-f-]+$/);
   const uid = await readUid();
-  await shell.paste('kubectl delete lease etcd-guard-status -n etcd-guard');
+  await checkout.paste('kubectl delete lease etcd-guard-status -n etcd-guard');
   await expect.poll(readUid, POLL).toMatch(new RegExp(String.raw`^(?!${uid})[\da-f-]+$`));
 });
 
@@ -85,23 +86,27 @@ describe('locks', () => {
 
   beforeAll(async () => {
     await createNamespace('locked', {});
-    await shell.paste(`kubectl create cronjob report -n locked --image=none --schedule=@daily
+    await checkout.paste(`kubectl create cronjob report -n locked --image=none --schedule=@daily
       kubectl label cronjob report -n locked aura=red
       kubectl label namespace locked etcd-guard.io/lock=enabled`);
   });
 
   test("cover a kind from the chart's values, until the lock is deleted", async () => {
     await lock('cronjobs.batch');
-    await shell.paste(readInlineCode('docs/locks.md', 'kubectl delete exclusivelock', names));
+    await checkout.paste(readInlineCode('docs/locks.md', 'kubectl delete exclusivelock', names));
     await expect.poll(tryChange, POLL).toContain('annotated');
   });
 
   test('that deny their own deletion can be removed, and the namespace keeps its label', async () => {
     await lock('cronjobs.batch', 'exclusivelocks.etcd-guard.io');
-    await expect(shell.paste('kubectl delete exclusivelock red -n locked')).rejects.toThrow('denied by ExclusiveLock');
+    await expect(checkout.paste('kubectl delete exclusivelock red -n locked')).rejects.toThrow(
+      'denied by ExclusiveLock',
+    );
     await follow('docs/locks.md:remove-own-lock', names);
-    expect(await shell.paste('kubectl get exclusivelocks -n locked -o name')).toBe('');
-    expect(await shell.paste('kubectl get namespaces -l etcd-guard.io/lock=enabled -o name')).toBe('namespace/locked');
+    expect(await checkout.paste('kubectl get exclusivelocks -n locked -o name')).toBe('');
+    expect(await checkout.paste('kubectl get namespaces -l etcd-guard.io/lock=enabled -o name')).toBe(
+      'namespace/locked',
+    );
   });
 
   test('are all disabled without their webhook configuration', async () => {
@@ -112,7 +117,7 @@ describe('locks', () => {
 });
 
 const readGate = () => follow('docs/injection.md:read-gate');
-const listInjected = () => shell.paste(readInlineCode('docs/injection.md', 'kubectl get pods'));
+const listInjected = () => checkout.paste(readInlineCode('docs/injection.md', 'kubectl get pods'));
 
 test('injection gives a restarted pod what the EtcdGuard lists', async () => {
   await createNamespace('etcd', { 'etcd-guard.io/protect': 'enabled' });
@@ -126,11 +131,13 @@ test('injection gives a restarted pod what the EtcdGuard lists', async () => {
   await cluster.api.apply({ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata, spec });
   await expect.poll(listInjected, POLL).toMatch(/etcd-0 +1\/1 +Running +0 +\w+ *$/);
 
-  await shell.save('guard.yaml', readBlock('docs/injection.md:guard'));
-  await shell.paste('kubectl apply -f guard.yaml');
+  await checkout.write('guard.yaml', readBlock('docs/injection.md:guard'));
+  await checkout.paste('kubectl apply -f guard.yaml');
   // No etcd runs in the pod, so etcd-guard can't check its deletion.
-  await shell.paste(`kubectl patch etcdguard etcd -n etcd --type=merge -p '{"spec":{"policy":{"unknown":"Allow"}}}'`);
-  await shell.paste(readInlineCode('docs/injection.md', 'kubectl rollout restart statefulset'));
+  await checkout.paste(
+    `kubectl patch etcdguard etcd -n etcd --type=merge -p '{"spec":{"policy":{"unknown":"Allow"}}}'`,
+  );
+  await checkout.paste(readInlineCode('docs/injection.md', 'kubectl rollout restart statefulset'));
   await expect.poll(listInjected, POLL).toMatch(/etcd-0 .* true$/);
   expect((await cluster.api.admin.get('/api/v1/namespaces/etcd/pods/etcd-0')).spec).toMatchObject({
     readinessGates: [{ conditionType: 'etcd-guard.io/InSync' }],
@@ -144,13 +151,16 @@ describe('while etcd-guard is scaled to 0', () => {
   beforeAll(async () => {
     await createNamespace('shop', { 'etcd-guard.io/protect': 'auto' });
     for (const name of ['etcd-0', 'etcd-1']) await runPod('shop', name, 'app=etcd');
-    await shell.paste('kubectl scale deployment etcd-guard -n etcd-guard --replicas=0');
-    await until('no replica is left', async () => (await shell.paste('kubectl get pods -n etcd-guard -o name')) === '');
+    await checkout.paste('kubectl scale deployment etcd-guard -n etcd-guard --replicas=0');
+    await until(
+      'no replica is left',
+      async () => (await checkout.paste('kubectl get pods -n etcd-guard -o name')) === '',
+    );
   });
 
   test('the reader can open the readiness gate', async () => {
     await follow('docs/injection.md:open-gate');
-    expect(await shell.paste('kubectl wait pod/etcd-0 -n etcd --for=condition=Ready')).toContain('condition met');
+    expect(await checkout.paste('kubectl wait pod/etcd-0 -n etcd --for=condition=Ready')).toContain('condition met');
   });
 
   test('break-glass deletes a single pod', async () => {
@@ -168,22 +178,22 @@ describe('while etcd-guard is scaled to 0', () => {
   });
 
   test('the command in the table brings it back', async () => {
-    expect(await shell.paste(readInlineCode('docs/guard-down.md', 'kubectl -n etcd-guard get deployment'))).toContain(
-      ' 0/0 ',
-    );
+    expect(
+      await checkout.paste(readInlineCode('docs/guard-down.md', 'kubectl -n etcd-guard get deployment')),
+    ).toContain(' 0/0 ');
     expect(await tryDeletion('shop', 'etcd-0')).toContain(DOWN);
-    await shell.paste(readInlineCode('docs/guard-down.md', 'kubectl -n etcd-guard scale'));
+    await checkout.paste(readInlineCode('docs/guard-down.md', 'kubectl -n etcd-guard scale'));
     await cluster.waitForRollout();
     await expect.poll(() => tryDeletion('shop', 'etcd-0'), POLL).not.toContain(DOWN);
   });
 });
 
 test('a restarted pod has no readiness gate once the EtcdGuard lacks it', async () => {
-  await shell.paste(
+  await checkout.paste(
     `kubectl patch etcdguard etcd -n etcd --type=merge -p '{"spec":{"inject":{"readinessGate":null}}}'`,
   );
-  await shell.paste(readInlineCode('docs/injection.md', 'kubectl rollout restart statefulset'));
-  await shell.paste('kubectl rollout status statefulset etcd -n etcd');
+  await checkout.paste(readInlineCode('docs/injection.md', 'kubectl rollout restart statefulset'));
+  await checkout.paste('kubectl rollout status statefulset etcd -n etcd');
   expect((await cluster.api.admin.get('/api/v1/namespaces/etcd/pods/etcd-0')).spec).not.toHaveProperty(
     'readinessGates',
   );

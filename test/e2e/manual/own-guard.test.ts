@@ -3,8 +3,8 @@
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { readBlock, readShownOutput, type BlockId } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
-import { ReaderShell } from '../../harness/docs/reader-shell.ts';
 import { AutoProtected, DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';
+import { Checkout } from '../../harness/installations/checkout.ts';
 import { findLoginEtcd } from '../../harness/programs/login-etcd.ts';
 import { startDiscoverableEtcd } from '../../harness/workloads/discoverable-etcd.ts';
 import type { StatefulEtcd } from '../../harness/workloads/stateful-etcd.ts';
@@ -16,12 +16,12 @@ const HEALTHY = ' 3/3 ';
 
 let cluster: AutoProtected;
 let db: StatefulEtcd;
-let shell: ReaderShell;
+let checkout: Checkout;
 
 beforeAll(async () => {
   const controllers = ['statefulset'];
   cluster = await AutoProtected.start(inject('program'), { values: [DELETION_PROTECTION], controllers });
-  shell = await ReaderShell.open(cluster.api, inject('program'));
+  checkout = await Checkout.create(cluster.api, { program: inject('program') });
   db = await startDiscoverableEtcd(cluster.api, 121, {
     clientCertAuth: true,
     auth: { username: 'root', password: PASSWORD },
@@ -29,20 +29,20 @@ beforeAll(async () => {
     binaries: await findLoginEtcd(),
   });
   const { caFile, certFile, keyFile } = db.etcd.certificates ?? {};
-  await shell.paste(
+  await checkout.paste(
     `kubectl create secret generic etcd-client --from-file={ca.crt=${caFile},tls.crt=${certFile},tls.key=${keyFile}}`,
   );
   await createRootSecret();
 });
 
 afterAll(async () => {
-  await shell?.close();
+  await checkout?.remove();
   await db?.stop();
   await cluster?.stop();
 });
 
 function follow(id: BlockId, values: Readonly<Record<string, string>> = {}): Promise<string> {
-  return shell.paste(readBlock(id, { ...NAMES, ...values }));
+  return checkout.paste(readBlock(id, { ...NAMES, ...values }));
 }
 
 async function createRootSecret(): Promise<void> {
@@ -51,14 +51,14 @@ async function createRootSecret(): Promise<void> {
 }
 
 async function apply(manifest: string): Promise<void> {
-  await shell.save('manifest.yaml', manifest);
-  await shell.paste('kubectl apply -f manifest.yaml');
+  await checkout.write('manifest.yaml', manifest);
+  await checkout.paste('kubectl apply -f manifest.yaml');
 }
 
-const followWithPlugin = (id: BlockId) => shell.paste(`kubectl ${readBlock(id)}`);
+const followWithPlugin = (id: BlockId) => checkout.show(`kubectl ${readBlock(id)}`);
 const listGuards = () => follow('docs/protect-your-etcd.md:check');
-const listNames = (kinds: string) => shell.paste(`kubectl get ${kinds} -o name`);
-const tryDeletion = (object: string) => shell.attempt(`kubectl delete ${object} --dry-run=server`);
+const listNames = (kinds: string) => checkout.paste(`kubectl get ${kinds} -o name`);
+const tryDeletion = (object: string) => checkout.show(`kubectl delete ${object} --dry-run=server`);
 
 describe('an EtcdGuard that the reader writes', () => {
   test('selects the pods in its minimal form, and takes effect with the label', async () => {
@@ -77,7 +77,7 @@ describe('an EtcdGuard that the reader writes', () => {
   });
 
   test('gets a password that has a space, quotes and a $', async () => {
-    await shell.paste(`kubectl delete secret etcd-root
+    await checkout.paste(`kubectl delete secret etcd-root
       kubectl patch etcdguard etcd --type=merge -p '{"spec":{"members":{"auth":{"password":{"key":"gone"}}}}}'`);
     await expect.poll(listGuards, POLL).not.toContain(HEALTHY);
     await follow('docs/etcdguard.md:store-password', { PASSWORD: PASSWORD.replaceAll("'", String.raw`'\''`) });
@@ -89,7 +89,7 @@ describe('an EtcdGuard that the reader writes', () => {
 
 describe('an EtcdGuard from the kubectl plugin', () => {
   beforeAll(async () => {
-    await shell.paste(`kubectl delete etcdguards,roles,rolebindings --all
+    await checkout.paste(`kubectl delete etcdguards,roles,rolebindings --all
       kubectl label namespace default etcd-guard.io/protect-`);
     await createRootSecret();
   });
@@ -110,7 +110,7 @@ describe('an EtcdGuard from the kubectl plugin', () => {
     await db.etcd.moveLeader('etcd-0');
     const pods = { ...NAMES, LEADER: 'etcd-0', POD: 'etcd-1' };
     const tryAs = (alert: string) =>
-      shell.attempt(readInlineCode(`docs/runbooks/${alert}.md`, 'kubectl -n NS delete pod', pods));
+      checkout.show(readInlineCode(`docs/runbooks/${alert}.md`, 'kubectl -n NS delete pod', pods));
     expect(await tryAs('EtcdGuardUnguardedPods')).toContain('etcd-0 leads');
     expect(await tryAs('EtcdGuardUnverifiable')).toContain('"etcd-1" deleted');
   });
@@ -128,12 +128,12 @@ describe('the etcd cluster', () => {
     const id = 'docs/remove-etcd.md:scale-to-zero';
     await expect(follow(id)).rejects.toThrow('denied the request');
     await follow('docs/remove-etcd.md:suspend');
-    expect(await follow(id)).toBe(readShownOutput(id));
+    expect(await checkout.show(readBlock(id, NAMES))).toBe(readShownOutput(id));
     await expect.poll(() => listNames('pods'), POLL).toBe('');
   });
 
   test("keeps its namespace's label while it has an EtcdGuard", async () => {
-    await shell.attempt(readBlock('docs/remove-etcd.md:remove-label', NAMES));
+    await checkout.show(readBlock('docs/remove-etcd.md:remove-label', NAMES));
     expect(await listNames('namespaces -l etcd-guard.io/protect')).toBe('namespace/default');
   });
 
@@ -142,7 +142,7 @@ describe('the etcd cluster', () => {
     expect(claims.split(' ').sort().join(' ')).toBe(readShownOutput('docs/remove-etcd.md:list-pvcs'));
     expect(await tryDeletion('pvc data-etcd-0')).toContain('has deletion protection');
     await follow('docs/remove-etcd.md:turn-off-protection');
-    await shell.paste(readBlock('docs/remove-etcd.md:delete-data', NAMES).replace('PVC...', claims));
+    await checkout.paste(readBlock('docs/remove-etcd.md:delete-data', NAMES).replace('PVC...', claims));
     await follow('docs/remove-etcd.md:delete-guard');
     await follow('docs/remove-etcd.md:remove-label');
     expect(await listNames('etcdguards,pvc,statefulsets')).toBe('');

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { ROOT } from '../../deploy/manifests.ts';
 import { readBlock } from '../../harness/docs/blocks.ts';
-import { CheckoutShell } from '../../harness/docs/checkout-shell.ts';
+import { Checkout } from '../../harness/installations/checkout.ts';
 import { InstalledGuard } from '../../harness/installations/installed-guard.ts';
 import { findCurrentKubectl } from '../../harness/programs/current-kubectl.ts';
 import { findHelmBinary } from '../../harness/programs/helm.ts';
@@ -15,21 +15,21 @@ const IMAGE = `registry.example.com/etcd-guard:${version}`;
 const MINUTES = { timeout: 300_000 };
 
 let cluster: InstalledGuard;
-let shell: CheckoutShell;
+let checkout: Checkout;
 
 beforeAll(async () => {
   cluster = await InstalledGuard.start({ [version]: inject('program'), own: inject('program') });
-  shell = await CheckoutShell.open(cluster.api, inject('program'));
-  await shell.paste('rm -r deploy scripts');
+  checkout = await Checkout.create(cluster.api, { program: inject('program'), helm: await findHelmBinary() });
+  await checkout.paste('rm -r deploy scripts');
   const env = { HELM: await findHelmBinary(), KUBECTL: await findCurrentKubectl() };
   for (const script of ['release-chart.sh', 'release-manifests.sh']) {
-    await execa(join(ROOT, 'scripts', script), [IMAGE, shell.path], { env });
+    await execa(join(ROOT, 'scripts', script), [IMAGE, checkout.path], { env });
   }
 }, 180_000);
 
 afterAll(async () => {
   await cluster?.stop();
-  await shell?.close();
+  await checkout?.remove();
 });
 
 function useDownloads(commands: string): string {
@@ -38,41 +38,41 @@ function useDownloads(commands: string): string {
 
 async function readContainer(field: string): Promise<string> {
   await cluster.waitForRollout();
-  return shell.paste(`kubectl get deployment/etcd-guard -n etcd-guard -o 'jsonpath={..containers[0].${field}}'`);
+  return checkout.paste(`kubectl get deployment/etcd-guard -n etcd-guard -o 'jsonpath={..containers[0].${field}}'`);
 }
 
 function listObjects(): Promise<string> {
-  return shell.paste(
+  return checkout.paste(
     'kubectl get ns,crds,clusterroles,validatingwebhookconfigurations,validatingadmissionpolicies -o name',
   );
 }
 
 test('Helm installs, upgrades and uninstalls the release', MINUTES, async () => {
-  await shell.paste(useDownloads(readBlock('docs/releases.md:install')));
+  await checkout.paste(useDownloads(readBlock('docs/releases.md:install')));
   expect(await readContainer('image')).toBe(IMAGE);
 
   const upgrade = useDownloads(readBlock('docs/releases.md:upgrade'));
-  await shell.paste(`${upgrade.trim()} --set image.tag=own`);
-  await shell.paste(upgrade);
+  await checkout.paste(`${upgrade.trim()} --set image.tag=own`);
+  await checkout.paste(upgrade);
   expect(await readContainer('image')).toBe('registry.example.com/etcd-guard:own');
 
-  const values = await shell.paste('helm get values etcd-guard -n etcd-guard -o yaml');
-  await shell.write('values.yaml', values.replace(/^image:(\n .*)+/m, ''));
-  await shell.paste(upgrade.replace('--reset-then-reuse-values', '--reset-values -f values.yaml'));
+  const values = await checkout.paste('helm get values etcd-guard -n etcd-guard -o yaml');
+  await checkout.write('values.yaml', values.replace(/^image:(\n .*)+/m, ''));
+  await checkout.paste(upgrade.replace('--reset-then-reuse-values', '--reset-values -f values.yaml'));
   expect(await readContainer('image')).toBe(IMAGE);
   expect(await readContainer('args')).toContain('--auto-protect-deletion-protection');
 
-  await shell.paste(readBlock('docs/releases.md:uninstall'));
+  await checkout.paste(readBlock('docs/releases.md:uninstall'));
   expect(await listObjects()).not.toContain('etcd-guard');
 });
 
 test("kubectl installs the release's manifest and its deletion protection", MINUTES, async () => {
   const apply = useDownloads(readBlock('docs/releases.md:manifest'));
-  await shell.paste(apply);
+  await checkout.paste(apply);
   expect(await readContainer('image')).toBe(IMAGE);
-  await shell.paste(apply.replace('install.yaml', 'deletion-protection.yaml'));
+  await checkout.paste(apply.replace('install.yaml', 'deletion-protection.yaml'));
   expect(await listObjects()).toContain('/deletion-protection.etcd-guard.io');
 
-  await shell.paste('bash uninstall.sh');
+  await checkout.paste('bash uninstall.sh');
   expect(await listObjects()).not.toContain('etcd-guard');
 });

@@ -1,6 +1,6 @@
 // Reads the fenced blocks of the manual. A block that a test runs begins with "```sh NAME" or "```yaml NAME".
 import assert from 'node:assert/strict';
-import { readPage } from './installation-pages.ts';
+import { readPage } from './pages.ts';
 
 /** A page and the name of one of its blocks. Write it as one literal, so that manual-blocks.test.ts can find it. */
 export type BlockId = `${string}.md:${string}`;

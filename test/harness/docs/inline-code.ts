@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { fillIn } from './blocks.ts';
-import { readPage } from './installation-pages.ts';
+import { readPage } from './pages.ts';
 
 /** Returns the first command or flag in a page's prose or tables that begins with `start`, with its placeholders filled in. */
 export function readInlineCode(page: string, start: string, values: Readonly<Record<string, string>> = {}): string {

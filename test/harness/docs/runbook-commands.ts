@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../../deploy/manifests.ts';
-import { readPage } from './installation-pages.ts';
+import { readPage } from './pages.ts';
 
 /** Lists the commands in a runbook's indented blocks, with continuation lines joined. */
 export function listRunbookCommands(file: string): readonly string[] {

@@ -18,7 +18,7 @@ exec "$REAL_KUBECTL" "$@"
 const ETCD_GUARD = '#!/usr/bin/env bash\nexec "$NODE" "$PROGRAM" "$@"\n';
 
 export interface CheckoutOptions {
-  /** The main.js that `etcd-guard` runs. */
+  /** The main.js that `etcd-guard` and the kubectl plugin run. */
   readonly program: string;
   /** The path of Helm, if the commands need it. */
   readonly helm?: string;
@@ -43,7 +43,9 @@ export class Checkout {
     const programs = join(home.path, 'bin');
     await mkdir(programs);
     await writeFile(join(programs, 'kubectl'), KUBECTL, { mode: 0o755 });
-    await writeFile(join(programs, 'etcd-guard'), ETCD_GUARD, { mode: 0o755 });
+    for (const name of ['etcd-guard', 'kubectl-etcd_guard']) {
+      await writeFile(join(programs, name), ETCD_GUARD, { mode: 0o755 });
+    }
     if (helm !== undefined) await symlink(helm, join(programs, 'helm'));
     const checkout = new Checkout(home, {
       HOME: home.path,
@@ -62,9 +64,13 @@ export class Checkout {
 
   /** Runs the commands up to the first that fails. Does not throw. */
   async attempt(commands: string): Promise<CommandResult> {
-    const options = { cwd: this.path, env: this.environment, reject: false };
-    const { exitCode = -1, stdout, stderr } = await execa('bash', ['-eo', 'pipefail', '-c', commands], options);
+    const { exitCode = -1, stdout, stderr } = await this.#run(commands);
     return { exitCode, stdout, stderr };
+  }
+
+  /** Like `attempt`, but returns what a terminal would show. */
+  async show(commands: string): Promise<string> {
+    return (await this.#run(`exec 2>&1\n${commands}`)).stdout;
   }
 
   /** Runs the commands, and returns their stdout. Rejects if one fails. */
@@ -74,6 +80,10 @@ export class Checkout {
     return stdout;
   }
 
+  read(file: string): Promise<string> {
+    return readFile(join(this.path, file), 'utf8');
+  }
+
   async write(file: string, text: string): Promise<void> {
     const path = join(this.path, file);
     await mkdir(dirname(path), { recursive: true });
@@ -81,11 +91,16 @@ export class Checkout {
   }
 
   async edit(file: string, change: (text: string) => string): Promise<void> {
-    await this.write(file, change(await readFile(join(this.path, file), 'utf8')));
+    await this.write(file, change(await this.read(file)));
   }
 
   remove(): Promise<void> {
     return this.#home.remove();
+  }
+
+  #run(commands: string) {
+    const options = { cwd: this.path, env: this.environment, input: '', reject: false };
+    return execa('bash', ['-eo', 'pipefail', '-c', commands], options);
   }
 }
 

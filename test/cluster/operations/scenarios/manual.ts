@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { readBlock } from '../../../harness/docs/blocks.ts';
-import { readPage } from '../../../harness/docs/installation-pages.ts';
+import { readPage } from '../../../harness/docs/pages.ts';
 import { getName } from '../../driver/pods.ts';
 import { attempt, kubectl, ROOT, run } from '../../driver/programs.ts';
 import { Terminal } from '../../driver/terminal.ts';
