@@ -43,7 +43,7 @@ tolerations: []
 affinity: {}
 
 webhook:
-  # What happens to deletions while no replica responds, in namespaces that you have labelled yourself. `Fail` denies them. `Ignore` allows them without a check.
+  # What happens to deletions while no replica responds, in namespaces that you have labelled yourself. `Fail` denies them. `Ignore` allows them without a check, also for PVCs.
   failurePolicy: Fail
   # Like `webhook.failurePolicy`, but only for evictions. With `Ignore`, only PodDisruptionBudgets limit evictions while no replica responds.
   evictionFailurePolicy: Fail

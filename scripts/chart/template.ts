@@ -26,6 +26,13 @@ const CONDITIONS_BY_KIND: Readonly<Record<string, string>> = {
   ResourceQuota: '.Values.priorityClassName',
 };
 
+/** Conditions for fields that no overlay removes in all the versions that lack them. The keys have the form `KIND/NAME PATH`. */
+const CONDITIONS_BY_FIELD: Readonly<Record<string, string>> = {
+  // Helm 4 uses server-side apply, which rejects an unknown field.
+  'PodDisruptionBudget/etcd-guard spec.unhealthyPodEvictionPolicy':
+    'semverCompare ">=1.26.0-0" .Capabilities.KubeVersion.Version',
+};
+
 /** Conditions for the components and overlays that have no `NAME.enabled` switch of their own. */
 const CONDITIONS_BY_COMPONENT: Readonly<Record<string, string>> = {
   legacy: 'include "etcd-guard.legacy" .',
@@ -43,6 +50,10 @@ const CONDITIONS_BY_COMPONENT: Readonly<Record<string, string>> = {
   'fail-for-etcd': 'eq .Values.autoProtect.failurePolicy "FailForEtcd"',
   'audit-mode': IS_AUDIT_MODE,
 };
+
+function findFieldCondition([kind, name, ...path]: Place): string | undefined {
+  return CONDITIONS_BY_FIELD[`${kind}/${name} ${path.join('.')}`];
+}
 
 export function hasSwitch(component: string): boolean {
   return !(component in CONDITIONS_BY_COMPONENT);
@@ -93,7 +104,7 @@ export class TemplateWriter {
       if (added !== undefined) return this.#writeMergedField(part, below, { value: added.value.name, indent });
       const own = isList ? this.#writeElement(part.node, below, indent) : this.#writeField(part, below, indent);
       return {
-        condition: part.when && formatExpression(part.when),
+        condition: findFieldCondition(below) ?? (part.when && formatExpression(part.when)),
         own: isWebhookFailurePolicy(below) ? failOpenInAuditMode(pad, own) : own,
       };
     });

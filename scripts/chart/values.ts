@@ -149,7 +149,7 @@ export const VALUES: readonly Value[] = [
   {
     name: 'webhook.failurePolicy',
     description:
-      'What happens to deletions while no replica responds, in namespaces that you have labelled yourself. `Fail` denies them. `Ignore` allows them without a check.',
+      'What happens to deletions while no replica responds, in namespaces that you have labelled yourself. `Fail` denies them. `Ignore` allows them without a check, also for PVCs.',
     schema: { enum: ['Fail', 'Ignore'] },
     webhookTemplates: setFailurePolicies(['pods', 'claims', 'restarts'], '.Values.webhook.failurePolicy'),
     defaultValue: 'Fail',

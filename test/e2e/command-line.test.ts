@@ -662,7 +662,7 @@ describe('the command line against a cluster', () => {
       const deletes = { apiGroups: [''], resources: ['pods'], verbs: ['delete'] };
       const one = { KUBECONFIG: await createUserWith('deleter', ...READS, deletes) };
       const cause =
-        'Secret shop/etcd-auth (spec.members.auth) can\'t be read: no permission "get" on it (deploy/webhook/components/secrets gives it to etcd-guard)';
+        'Secret shop/etcd-auth (spec.members.auth) can\'t be read: no permission "get" on it (docs/etcdguard.md#members has the Role for etcd-guard)';
       const check = await runEtcdGuard(['check', leader.name, '-o', 'json'], one);
       // The webhook lacks the same read permission here, so it gives the same answer.
       expect(check.exitCode).toBe(3);

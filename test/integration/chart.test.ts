@@ -263,6 +263,13 @@ describe('the chart', () => {
     expect(normalize(await renderChart({ kubernetes: '1.24.17' }))).toEqual(normalize(old));
   });
 
+  test.each([
+    ['1.25.16', false],
+    ['1.26.0', true],
+  ])('on Kubernetes %s, gives the PDB an unhealthyPodEvictionPolicy: %s', async (kubernetes, isKnown) => {
+    expect(JSON.stringify(await renderChart({ kubernetes })).includes('unhealthyPodEvictionPolicy')).toBe(isKnown);
+  });
+
   test.each<[Values, string, readonly string[]]>([
     [{}, '1.29.9', []],
     [{}, '1.30.0-eks-1', ['match-conditions', 'deletion-protection', 'etcd-only']],

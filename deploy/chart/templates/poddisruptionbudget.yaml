@@ -21,7 +21,7 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: etcd-guard
-  {{- if not (include "etcd-guard.legacy" .) }}
+  {{- if semverCompare ">=1.26.0-0" .Capabilities.KubeVersion.Version }}
   unhealthyPodEvictionPolicy: AlwaysAllow
   {{- end }}
 {{- end }}

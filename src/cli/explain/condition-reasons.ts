@@ -1,6 +1,6 @@
 import type { DenialReason } from '../../decision/denial-reasons.ts';
 import { formatGuardCommand, formatRetryCommand } from '../../decision/messages/guard-command.ts';
-import { formatRepairLink } from '../../decision/messages/repair-page.ts';
+import { ADD_MEMBER_LINK, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { Explanations } from './explanations.ts';
 import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
@@ -103,7 +103,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     NOT_IN_FORCE,
     "etcd-guard can't authenticate to etcd. A Secret is missing or wrong, or etcd-guard has no permission to read it.",
     'Correct the Secret that the message names.',
-    'The component deploy/webhook/components/secrets grants the permission to read the Secret.',
+    'Give etcd-guard a Role to read the Secret: docs/etcdguard.md#members.',
   ],
   NotInForceNoQuorum: [
     NOT_IN_FORCE,
@@ -143,7 +143,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     "deletions can't be checked",
     "etcd-guard can't authenticate to etcd. A Secret is missing or wrong, or etcd-guard has no permission to read it. etcd itself may be healthy.",
     'Correct the Secret that the message names.',
-    'The component deploy/webhook/components/secrets grants the permission to read the Secret.',
+    'Give etcd-guard a Role to read the Secret: docs/etcdguard.md#members.',
   ],
   NoAgreedMemberList: [
     "deletions can't be checked",
@@ -192,12 +192,12 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   TooFewVoters: [
     'deleting a pod stops etcd, and is allowed only with quorum: Warn',
     'All voters are healthy, but there are only one or two: etcd stops as soon as one is lost. Perhaps the cluster has shrunk.',
-    'Add members until there are three, one at a time: `etcdctl member add NAME --learner --peer-urls=URL`, then start it, and run `etcdctl member promote ID`. A chart may have a value for that, but a scale alone adds no member. The message names pods that run no member.',
+    `Add members until there are three, one at a time: ${ADD_MEMBER_LINK}. A chart may have a value for that, but a scale alone adds no member. The message names pods that run no member.`,
   ],
   VotersLost: [
     'a quorum of the expected voters has to remain',
     'All voters are healthy, but members were removed, so etcd has fewer voters than expected. The expected number is spec.members.voters if that is set. Otherwise it is the earlier number of voters, capped at the replicas of the StatefulSet. A healthy voter can be deleted only if a quorum of that number remains.',
-    'Add the missing members, one at a time: `etcdctl member add NAME --learner --peer-urls=URL`, then start it, and run `etcdctl member promote ID`.',
+    `Add the missing members, one at a time: ${ADD_MEMBER_LINK}.`,
     'If you want fewer members, lower the replicas of the StatefulSet, or spec.members.voters if that is set.',
   ],
   LearnerNotInSync: [
@@ -330,8 +330,8 @@ export const READINESS_GATE_REASONS: Explanations = {
     POD_NOT_READY,
     "The pod's member responds, but is not in the member list. It was removed, was never added, or has the data of another cluster.",
     'Compare the id in the message with `etcdctl member list`.',
-    'If the member was removed on purpose, there is one pod too many: scale the StatefulSet down.',
-    'Otherwise check first that the other members have your data. Then move the data directory of this member aside, add the member again (`etcdctl member add`), and start it.',
+    'If the member was removed on purpose, there is one pod too many. Scale the StatefulSet down only if this pod has the highest ordinal.',
+    `Otherwise check first that the other members have your data. Then replace the member (${SEE_REPLACEMENT_STEPS}), but skip its removal if etcd lists no member for this pod.`,
   ],
   NoAnswer: [
     READINESS_UNCHANGED,

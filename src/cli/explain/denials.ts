@@ -1,6 +1,6 @@
 import type { DenialReason } from '../../decision/denial-reasons.ts';
 import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
-import { formatRepairLink } from '../../decision/messages/repair-page.ts';
+import { ADD_MEMBER_LINK, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
 /**
@@ -104,7 +104,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       '… a cluster of … can spare none',
       'With one or two voters, the quorum needs all of them.',
-      'Add members with `etcdctl member add`. Not every Helm chart can add members: if you only raise the replicas, the new pods may form a second cluster.',
+      `Add members: ${ADD_MEMBER_LINK}. Not every Helm chart can add members: if you only raise the replicas, the new pods may form a second cluster.`,
       'Or accept that etcd stops until the pod is back: set spec.policy.quorum of the EtcdGuard to Warn.',
       'If the pod runs with --force-new-cluster, first remove that flag from the pod template, and restart the pod with break-glass. Otherwise its next start would remove the new members.',
     ],
@@ -184,7 +184,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       '… the last good copy …',
       'The request would delete data that the other voters may not have, because they have a lower raft index or another cluster id. No policy setting allows that.',
       `If the other members came back empty, keep this data and restore etcd from it: ${formatRepairLink('a-survivor-has-the-data')}.`,
-      'If you restored or recreated the cluster on purpose, set spec.suspend: true in its EtcdGuard, retry, and then set it back to false.',
+      'If you restored or recreated the cluster on purpose, set spec.suspend: true in its EtcdGuard, retry, and then set it back to false. For a PVC with deletion protection, use break-glass instead.',
       'If the message names a CORRUPT alarm instead, see CorruptAlarm.',
     ],
   ],

@@ -6,7 +6,8 @@ import { DENIALS } from './denials.ts';
 import { READINESS_GATE_REASONS, LOCK_CONDITION_REASONS, GUARD_CONDITION_REASONS } from './condition-reasons.ts';
 
 function describeOverride(risk: string, object = 'pod POD'): string {
-  return `Override (${risk}): \`kubectl annotate ${object} -n NS etcd-guard.io/break-glass="REASON"\`, then retry the deletion.`;
+  // An earlier override may have left its reason, and an expiry that would keep this one inactive.
+  return `Override (${risk}): \`kubectl annotate --overwrite ${object} -n NS etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until-\`, then retry the deletion.`;
 }
 
 const POD_DECISION_REASONS: Explanations<Reason> = {
@@ -39,7 +40,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   BreakGlass: [
     'allowed, with a warning, an Event and a metric',
     'The pod has the annotation etcd-guard.io/break-glass with a reason, and the annotation has not expired. etcd was not queried.',
-    'If that was not intended, remove the annotation: `kubectl annotate pod POD -n NS etcd-guard.io/break-glass-`.',
+    'If that was not intended, remove the annotation: `kubectl annotate pod POD -n NS etcd-guard.io/break-glass- etcd-guard.io/break-glass-until-`.',
     'Next time set an expiry: etcd-guard.io/break-glass-until takes a time such as 2030-01-31T12:00:00Z.',
   ],
   ExemptCaller: [

@@ -25,6 +25,7 @@ import {
 } from './format.ts';
 import { describeVolumesOfAnotherCluster } from './several-clusters.ts';
 import { buildLogAdvice } from './unhealthy-member.ts';
+import { ADD_MEMBER_LINK } from './repair-page.ts';
 
 /** The parts of the message that denies a pod's deletion or eviction. */
 export interface PodDenial extends DenialParts {
@@ -163,9 +164,7 @@ function describeShortageInCluster(context: MessageContext): VoterShortage {
 export function buildAddMembersAdvice(text: string, pods: readonly Pick<PodFacts, 'name' | 'setup'>[]): Advice {
   const forced = pods.find(({ setup }) => setup?.forcesNewCluster);
   if (forced === undefined)
-    return [
-      `${text}, with etcdctl member add. Not every chart can add members: more replicas may form a second cluster`,
-    ];
+    return [`${text}, as in ${ADD_MEMBER_LINK}. If you only add replicas, they may form a second cluster`];
   return [
     `add no members yet: ${forced.name} runs with --force-new-cluster (ETCD_FORCE_NEW_CLUSTER), so its next start drops them. Remove that from its template, and restart the pod first, with break-glass on it`,
   ];

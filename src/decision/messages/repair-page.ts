@@ -28,6 +28,8 @@ export function formatReplacementLink(section?: (typeof REPLACEMENT_ANCHORS)[num
   return section === undefined ? 'docs/replace-member.md' : `docs/replace-member.md#${section}`;
 }
 
+export const ADD_MEMBER_LINK = 'docs/operating.md#add-a-member';
+
 /**
  * Advice for an etcd without a leader. A denial prints it after the advice to bring back the missing members, so "they"
  * in the text refers to those members. It names no survivor: a member that is down may have newer data than all that

@@ -257,7 +257,9 @@ function listDeletions(unreachable: readonly Unreachable[], { kubectl }: Target)
     cause.kind === 'node-lost' ? selectPod(pod, cause.node.name) : [],
   );
   const retain = `-p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`;
-  const breakGlass = "--overwrite etcd-guard.io/break-glass='the node or volume is lost'";
+  // The expiry of an earlier override would keep this one inactive.
+  const breakGlass =
+    "--overwrite etcd-guard.io/break-glass='the node or volume is lost' etcd-guard.io/break-glass-until-";
   return [
     ...(volumeNames.length === 0 ? [] : [`patch pv ${volumeNames.join(' ')} ${retain}`]),
     ...(claimNames.length === 0 ? [] : [`annotate pvc ${claimNames.join(' ')} ${breakGlass}`]),

@@ -150,7 +150,7 @@ describe('an unusable Secret', () => {
   test('is reported when it can’t be read', async () => {
     api.fault = () => new ApiError('forbidden', 'missing permission "get" on "secrets"');
     expect(await findFault({ auth: AUTH })).toBe(
-      'Secret default/auth (spec.members.auth) can\'t be read: no permission "get" on it (deploy/webhook/components/secrets gives it to etcd-guard)',
+      'Secret default/auth (spec.members.auth) can\'t be read: no permission "get" on it (docs/etcdguard.md#members has the Role for etcd-guard)',
     );
   });
 
