@@ -99,7 +99,7 @@ jobs:
           - name: auto-protect
             cluster: auto-protect-tls opt-out namespace-label scale-to-zero deletion-protection tutorial
           - name: hardening
-            cluster: observing own-certificate hardening
+            cluster: observing own-certificate hardening host-network
           - name: judge
             cluster: judge
           - name: repairs 1
@@ -109,7 +109,7 @@ jobs:
           - name: repairs 3
             repairs: snapshot members wal replaced colleague ordered missing digests context
           - name: repairs 4
-            repairs: single five authorities bitnami stray
+            repairs: single five authorities bitnami stray grow unhooked forced configured
           - name: repairs 5
             repairs: shrink runbooks options example login
           - name: release

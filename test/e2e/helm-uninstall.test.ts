@@ -1,11 +1,12 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
 import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
+import { readInlineCode } from '../harness/docs/inline-code.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { RunbookShell } from '../harness/docs/runbook-shell.ts';
 import { headlessService, StatefulEtcd, statefulSet } from '../harness/workloads/stateful-etcd.ts';
@@ -116,4 +117,23 @@ test('the documented uninstall leaves nothing', async () => {
   await expect.poll(listPodUids, POLL).toEqual([]);
   await run(readBlock('docs/remove-etcd.md:delete-guard', NAMES));
   expect(await run('kubectl get etcdguards -o name')).toBe('');
+});
+
+test("an EtcdGuard in etcd's chart outlasts the uninstall once it has the annotation of the page", async () => {
+  const annotations = parse(readInlineCode('docs/remove-etcd.md', 'helm.sh/resource-policy'));
+  const writeGuard = (metadata: object) => {
+    const spec = { selector: { matchLabels: { app: 'db' } }, policy: { deletionProtection: true } };
+    const guard = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', metadata, spec };
+    return writeFile(join(chart.path, 'templates/guard.yaml'), stringify(guard));
+  };
+  await writeGuard({ name: 'db' });
+  await run(`helm install db ${chart.path}`);
+  await db.waitForRollout();
+  await writeGuard({ name: 'db', annotations });
+  await run(`helm upgrade db ${chart.path}`);
+
+  await run(readBlock('docs/remove-etcd.md:helm-uninstall', NAMES));
+  expect(await run('helm list --uninstalling --deployed --failed --short')).toBe('');
+  expect(await listReleased()).toBe('');
+  expect(await run('kubectl get etcdguards -o name')).toBe('etcdguard.etcd-guard.io/db');
 });

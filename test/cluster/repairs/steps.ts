@@ -5,6 +5,7 @@ import { findMemberRow } from '../driver/member-table.ts';
 import { kubectl } from '../driver/programs.ts';
 import type { RepairedEtcd } from './etcd.ts';
 import { checkKeys } from './keys.ts';
+import type { Page } from './page.ts';
 import { awaitGuarded } from './protection.ts';
 import { retry } from './retry.ts';
 import type { Site } from './scenario.ts';
@@ -18,10 +19,22 @@ export async function transferLeadership(etcd: RepairedEtcd, pod: string): Promi
 }
 
 /** Takes steps 3 and 4 of "Replace the member and its volume". Returns the words for step 5. */
-export async function removeMember({ page }: Site, pod: string): Promise<Readonly<Record<string, string>>> {
-  const { id, peerUrl } = findMemberRow(await page.repeat('docs/replace-member.md:list', { VIA }), pod);
-  await page.repeat('docs/replace-member.md:remove', { VIA, ID: id });
-  return { VIA, POD: pod, PVC: `data-${pod}`, URL: peerUrl };
+export async function removeMember({ page }: Site, pod: string, via = VIA): Promise<Readonly<Record<string, string>>> {
+  const { id, peerUrl } = findMemberRow(await page.repeat('docs/replace-member.md:list', { VIA: via }), pod);
+  await page.repeat('docs/replace-member.md:remove', { VIA: via, ID: id });
+  return { VIA: via, POD: pod, PVC: `data-${pod}`, URL: peerUrl };
+}
+
+/** Takes steps 2 to 4 of "Add a member" in docs/operating.md. The pod must have the next ordinal. */
+export async function addMember(etcd: RepairedEtcd, page: Page, pod: string, scheme = 'http'): Promise<void> {
+  const words = { VIA, POD: pod, URL: etcd.getPeerUrl(pod).replace('http', scheme) };
+  const printed = await page.repeat('docs/operating.md:add-learner', words);
+  const settings = printed.replaceAll('"', '').match(/^ETCD_INITIAL_CLUSTER(_STATE)?=.*/gm) ?? [];
+  const count = Number(pod.split('-').at(-1)) + 1;
+  await etcd.kubectl('set', 'env', 'statefulset/etcd', ...settings);
+  await etcd.kubectl('scale', 'statefulset/etcd', `--replicas=${count}`);
+  await page.repeat('docs/operating.md:promote', { VIA, ID: /Member +(\w+) added/.exec(printed)?.[1] ?? '' });
+  await etcd.awaitHealthyVoters(count);
 }
 
 export async function resumeUpdates({ etcd, page }: Site): Promise<void> {

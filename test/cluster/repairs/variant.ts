@@ -14,6 +14,8 @@ export interface Variant {
   readonly env?: Readonly<Record<string, string>>;
   /** Gives each member a second PVC. */
   readonly secondVolume?: { readonly name: string; readonly mountPath: string };
+  /** Mounts this ConfigMap in etcd's container. */
+  readonly configMap?: { readonly name: string; readonly mountPath: string };
   readonly withoutProbes?: readonly ('livenessProbe' | 'readinessProbe' | 'startupProbe')[];
   readonly container?: Partial<V1Container>;
   readonly pod?: Partial<V1PodSpec>;
@@ -32,6 +34,7 @@ export function applyVariant(set: V1StatefulSetSpec, variant: Variant): void {
   for (const probe of variant.withoutProbes ?? []) delete etcd[probe];
   if (variant.stateByFlag) setStateByFlag(etcd);
   if (variant.secondVolume) addVolume(set, etcd, variant.secondVolume);
+  if (variant.configMap) mountConfigMap(pod, etcd, variant.configMap);
   if (variant.sidecar) addSidecar(pod, etcd);
   if (variant.scripted) startByScript(pod, etcd);
   Object.assign(etcd, variant.container);
@@ -63,6 +66,11 @@ function addVolume(set: V1StatefulSetSpec, etcd: V1Container, mount: { name: str
   const spec = set.volumeClaimTemplates?.[0]?.spec;
   assert.ok(spec);
   set.volumeClaimTemplates?.push({ metadata: { name: mount.name }, spec });
+  etcd.volumeMounts?.push(mount);
+}
+
+function mountConfigMap(pod: V1PodSpec, etcd: V1Container, mount: { name: string; mountPath: string }): void {
+  pod.volumes = [...(pod.volumes ?? []), { name: mount.name, configMap: { name: mount.name } }];
   etcd.volumeMounts?.push(mount);
 }
 

@@ -118,6 +118,26 @@ describe('everyday tasks', () => {
     expect(await tryDeletion(`${kind} ${POD}`)).toContain(DENIED);
   });
 
+  test.each([
+    ['pod', 'etcd-0'],
+    ['pvc', 'data-etcd-0'],
+  ])('the override of docs/refused.md works on a %s whose earlier override has expired', async (kind, name) => {
+    const expired = 'etcd-guard.io/break-glass=earlier etcd-guard.io/break-glass-until=2020-01-01T00:00:00Z';
+    await checkout.paste(`kubectl annotate ${kind} ${name} ${expired}`);
+    expect(await tryDeletion(`${kind} ${name}`)).toContain(DENIED);
+    const names = { ...NAMES, POD: name, PVC: name };
+    await checkout.paste(readInlineCode('docs/refused.md', `kubectl annotate --overwrite ${kind}`, names));
+    expect(await tryDeletion(`${kind} ${name}`)).toContain(`"${name}" deleted`);
+
+    const remove = readInlineCode(
+      'docs/reasons.md',
+      'kubectl annotate pod POD -n NS etcd-guard.io/break-glass-',
+      names,
+    );
+    await checkout.paste(remove.replace('annotate pod', `annotate ${kind}`));
+    expect(await tryDeletion(`${kind} ${name}`)).toContain(DENIED);
+  });
+
   test('a rollout that is held up at the leader finishes after the steps', async () => {
     const { handOff } = Object((await cluster.api.admin.get(GUARD)).spec?.['policy']);
     await patchGuard({ policy: { handOff: [] } });
@@ -155,6 +175,18 @@ describe('lifting the protection', () => {
     await checkout.paste(readInlineCode('docs/auto-protect.md', 'kubectl label statefulset', NAMES));
     await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
     await checkout.paste('kubectl label statefulset etcd etcd-guard.io/protect-');
+    await waitUntilProtected();
+  });
+
+  test("the pod template's label removes it too", async () => {
+    const setLabel = (value: string | null) => {
+      const template = { metadata: { labels: { 'etcd-guard.io/protect': value } } };
+      return cluster.api.admin.patch('/apis/apps/v1/namespaces/default/statefulsets/etcd', { spec: { template } });
+    };
+    await setLabel('disabled');
+    await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
+    await db.waitForRollout();
+    await setLabel(null);
     await waitUntilProtected();
   });
 });

@@ -91,6 +91,28 @@ describe('with kustomize, locks and injection', { timeout: 300_000 }, () => {
     await expectNewCa(REPLACE_CA.replaceAll('DIRECTORY', 'local'));
   });
 
+  test('after a failed step, the last command alone brings etcd-guard back with the old CA', async () => {
+    const commands = REPLACE_CA.replaceAll('DIRECTORY', 'local');
+    const before = await listCaBundles();
+    await expect(
+      checkout.paste(commands.replace(/kubectl -n etcd-guard delete secret .*&&/, 'false &&')),
+    ).rejects.toThrow('ended with 1');
+    await checkout.paste(commands.trim().split('\n').at(-1) ?? '');
+    await waitForDenial();
+    await expect.poll(listCaBundles, POLL).toEqual(before);
+  });
+
+  test('an upgrade to the installed version restores a permission that the renewal needs', async () => {
+    const hasKey = async () =>
+      (await checkout.paste('kubectl get secret etcd-guard-tls -n etcd-guard -o yaml')).includes('ca.key:');
+    await checkout.paste('kubectl delete role etcd-guard-certificate -n etcd-guard');
+    await checkout.paste(readBlock('docs/certificates.md:rotate-ca'));
+    expect(await hasKey()).toBe(false);
+    await checkout.paste(readBlock('docs/upgrading.md:apply', { DIRECTORY: 'local' }));
+    await expect.poll(hasKey, { ...POLL, timeout: 180_000 }).toBe(true);
+    await waitForDenial();
+  });
+
   test('all webhooks trust a certificate of your own', async () => {
     await checkout.paste(OWN_CERTIFICATE.split('\n')[0] ?? '');
     await apply('given-certificate');

@@ -1,7 +1,9 @@
 // There is no kubelet, so no replica ever runs.
 import { afterEach, beforeEach, expect, inject, test } from 'vitest';
+import { parse, stringify } from 'yaml';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock } from '../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../harness/docs/inline-code.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
 import { findHelmBinary, HELM_MAJORS } from '../../harness/programs/helm.ts';
@@ -65,4 +67,32 @@ test("the kustomize patch sends the changes of one more kind to the locks' webho
   await checkout.paste('kubectl apply -k .; kubectl label namespace default etcd-guard.io/lock=enabled');
   const create = () => checkout.show('kubectl create cronjob report --image=none --schedule=@daily --dry-run=server');
   await expect.poll(create, POLL).toContain('failed calling webhook "locks.etcd-guard.io"');
+  const canList = 'kubectl auth can-i list cronjobs --as=system:serviceaccount:etcd-guard:etcd-guard';
+  expect(await checkout.show(canList)).toBe('yes');
+});
+
+test('another match condition exempts a user from the fallback policy', async () => {
+  const value = parse(readInlineCode('docs/guard-down.md', '{name: not-'));
+  const patch = stringify([{ op: 'add', path: '/spec/matchConditions/-', value }]);
+  const kustomization = {
+    resources: ['deploy/overlays/webhook/fail-open'],
+    components: ['deploy/webhook/components/role-floor'],
+    patches: [{ target: { kind: 'ValidatingAdmissionPolicy' }, patch }],
+  };
+  await checkout.write('kustomization.yaml', stringify(kustomization));
+  await checkout.paste(`kubectl apply -k .
+    kubectl label namespace default etcd-guard.io/protect=enabled
+    kubectl create serviceaccount default --dry-run=client -o yaml | kubectl apply -f -
+    kubectl run leader --image=none --labels=etcd-guard.io/role=leader`);
+  const tryAs = (user: string) =>
+    checkout.show(`kubectl delete pod leader --dry-run=server --as=${user} --as-group=system:masters`);
+  await expect.poll(() => tryAs('sam'), POLL).toContain('leader-floor.etcd-guard.io');
+  expect(await tryAs('kim')).toContain('"leader" deleted');
+});
+
+test("the runbook's patch lets a PDB with minAvailable allow one disruption", async () => {
+  await checkout.paste('kubectl create pdb etcd --selector=app=etcd --min-available=3');
+  const page = 'docs/runbooks/EtcdGuardReservationStuck.md';
+  await checkout.paste(readInlineCode(page, 'kubectl -n NS patch pdb', { NS: 'default', PDB: 'etcd' }));
+  expect(await checkout.paste('kubectl get pdb etcd')).toMatch(/^etcd +N\/A +1 /m);
 });

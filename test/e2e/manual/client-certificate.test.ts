@@ -18,8 +18,8 @@ import { requireBinary } from '../../harness/programs/require-binary.ts';
 const POLL = { timeout: 90_000, interval: 500 };
 const CLIENT_CA = readBlock('docs/security.md:client-ca');
 
-/** Starts a replica with the Deployment's arguments and its ConfigMap, and returns the address for reviews. */
-async function startReplica(api: KubeApiserver, checkout: Checkout): Promise<string> {
+/** Starts a replica with the Deployment's arguments and its ConfigMap. `reviews` is its address for reviews. */
+async function startReplica(api: KubeApiserver, checkout: Checkout, reviews: string): Promise<ManagedProcess> {
   const read = (object: string, path: string) =>
     checkout.paste(`kubectl get ${object} -n etcd-guard -o 'jsonpath={${path}}'`);
   await checkout.write(
@@ -27,7 +27,7 @@ async function startReplica(api: KubeApiserver, checkout: Checkout): Promise<str
     await read('configmap/etcd-guard-client-ca', String.raw`.data.ca\.crt`),
   );
   const deployed: unknown = JSON.parse(await read('deployment/etcd-guard', '.spec.template.spec.containers[0].args'));
-  const [reviews, metrics] = [`127.0.0.1:${await findFreePort()}`, `127.0.0.1:${await findFreePort()}`];
+  const metrics = `127.0.0.1:${await findFreePort()}`;
   const args = [
     ...z
       .array(z.string())
@@ -44,50 +44,79 @@ async function startReplica(api: KubeApiserver, checkout: Checkout): Promise<str
     readyTimeoutMs: 60_000,
   });
   onTestFinished(() => replica.kill().then(() => undefined));
-  return reviews;
+  return replica;
 }
 
-test('only an API server that is set up as the page says gets an answer', { timeout: 300_000 }, async () => {
-  requireBinary('openssl');
-  const directory = await createTemporaryDirectory('admission');
-  const network = await startServiceNetwork();
-  const configuration = join(directory.path, 'admission.yaml');
-  await writeFile(configuration, 'apiVersion: apiserver.config.k8s.io/v1\nkind: AdmissionConfiguration\n');
-  const api = await startKubeApiserver({ args: [...network.args, `--admission-control-config-file=${configuration}`] });
-  const checkout = await Checkout.create(api, { program: inject('program'), helm: await findHelmBinary() });
-  onTestFinished(async () => {
-    await Promise.all([api.stop(), network.close()]);
-    await Promise.all([checkout.remove(), directory.remove()]);
-  });
-  await checkout.paste('helm install etcd-guard deploy/chart -n etcd-guard --create-namespace');
-  const etcd = await GuardedEtcd.start({ api }, { name: 'etcd', firstHost: 201 });
-  onTestFinished(() => etcd.stop());
-  await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
-  const deleteLeader = async (): Promise<string> =>
-    (await api.kubectl('delete', 'pod', (await etcd.etcd.waitForLeader()).name, '--dry-run=server')).stderr;
+/** Each installs etcd-guard, with or without step 5. */
+const INSTALLERS = {
+  Helm: (checkout: Checkout, isOn: boolean) =>
+    checkout.paste(
+      `helm upgrade --install etcd-guard deploy/chart -n etcd-guard --create-namespace --set clientCertificate.enabled=${isOn}`,
+    ),
+  kustomize: async (checkout: Checkout, isOn: boolean) => {
+    const components = isOn ? ['../deploy/webhook/components/client-certificate'] : [];
+    await checkout.write('local/kustomization.yaml', JSON.stringify({ resources: ['../deploy'], components }));
+    await checkout.paste('kubectl apply -k local');
+  },
+};
 
-  // Step 5 comes too early here, to see the error that the page quotes.
-  await checkout.paste(CLIENT_CA);
-  await checkout.paste('helm upgrade etcd-guard deploy/chart -n etcd-guard --set clientCertificate.enabled=true');
-  network.endpoints.add(await startReplica(api, checkout));
-  await expect.poll(deleteLeader, POLL).toContain('the server has asked for the client to provide credentials');
+test.each(Object.entries(INSTALLERS))(
+  'with %s, only an API server that is set up gets an answer',
+  async (_, install) => {
+    requireBinary('openssl');
+    const directory = await createTemporaryDirectory('admission');
+    const network = await startServiceNetwork();
+    const configuration = join(directory.path, 'admission.yaml');
+    await writeFile(configuration, 'apiVersion: apiserver.config.k8s.io/v1\nkind: AdmissionConfiguration\n');
+    const api = await startKubeApiserver({
+      args: [...network.args, `--admission-control-config-file=${configuration}`],
+    });
+    const checkout = await Checkout.create(api, { program: inject('program'), helm: await findHelmBinary() });
+    onTestFinished(async () => {
+      await Promise.all([api.stop(), network.close()]);
+      await Promise.all([checkout.remove(), directory.remove()]);
+    });
+    await install(checkout, false);
+    const etcd = await GuardedEtcd.start({ api }, { name: 'etcd', firstHost: 201 });
+    onTestFinished(() => etcd.stop());
+    await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
+    const deleteLeader = async (): Promise<string> =>
+      (await api.kubectl('delete', 'pod', (await etcd.etcd.waitForLeader()).name, '--dry-run=server')).stderr;
+    let replica: ManagedProcess | undefined;
+    const upgrade = async (isOn: boolean): Promise<void> => {
+      await install(checkout, isOn);
+      await replica?.kill();
+      network.endpoints.clear();
+      const reviews = `127.0.0.1:${await findFreePort()}`;
+      replica = await startReplica(api, checkout, reviews);
+      network.endpoints.add(reviews);
+    };
 
-  const relocate = (text: string): string => text.replaceAll('/etc/', `${checkout.path}/etc/`);
-  await writeFile(configuration, relocate(readBlock('docs/security.md:admission-configuration')));
-  await checkout.write(
-    'etc/kubernetes/webhooks.kubeconfig',
-    relocate(readBlock('docs/security.md:webhooks-kubeconfig')),
-  );
-  const mountAndRestart = async (): Promise<void> => {
-    await checkout.paste('mkdir -p etc/kubernetes/pki && cp webhooks.crt webhooks.key etc/kubernetes/pki');
-    await api.restart();
-  };
-  await mountAndRestart();
-  await expect.poll(deleteLeader, POLL).toContain('leads etcd cluster default/etcd');
+    // Step 5 comes too early here, to see the error that the page quotes, and is undone.
+    await checkout.paste(CLIENT_CA);
+    await upgrade(true);
+    await expect.poll(deleteLeader, POLL).toContain('the server has asked for the client to provide credentials');
+    await upgrade(false);
+    await expect.poll(deleteLeader, POLL).toContain('leads etcd cluster default/etcd');
+    await upgrade(true);
 
-  const first = await checkout.read('webhooks.crt');
-  await checkout.paste(/^openssl x509 .*\n.*/m.exec(CLIENT_CA)?.[0] ?? 'false');
-  expect(await checkout.read('webhooks.crt')).not.toBe(first);
-  await mountAndRestart();
-  await expect.poll(deleteLeader, POLL).toContain('leads etcd cluster default/etcd');
-});
+    const relocate = (text: string): string => text.replaceAll('/etc/', `${checkout.path}/etc/`);
+    await writeFile(configuration, relocate(readBlock('docs/security.md:admission-configuration')));
+    await checkout.write(
+      'etc/kubernetes/webhooks.kubeconfig',
+      relocate(readBlock('docs/security.md:webhooks-kubeconfig')),
+    );
+    const mountAndRestart = async (): Promise<void> => {
+      await checkout.paste('mkdir -p etc/kubernetes/pki && cp webhooks.crt webhooks.key etc/kubernetes/pki');
+      await api.restart();
+    };
+    await mountAndRestart();
+    await expect.poll(deleteLeader, POLL).toContain('leads etcd cluster default/etcd');
+
+    const first = await checkout.read('webhooks.crt');
+    await checkout.paste(/^openssl x509 .*\n.*/m.exec(CLIENT_CA)?.[0] ?? 'false');
+    expect(await checkout.read('webhooks.crt')).not.toBe(first);
+    await mountAndRestart();
+    await expect.poll(deleteLeader, POLL).toContain('leads etcd cluster default/etcd');
+  },
+);

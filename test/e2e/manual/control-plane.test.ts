@@ -1,6 +1,7 @@
 // Runs the commands of docs/control-plane.md. Each test starts from the state that the one above it has left.
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { readBlock } from '../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../harness/docs/inline-code.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { findHelmBinary } from '../../harness/programs/helm.ts';
 import { ControlPlane } from '../../harness/workloads/control-plane.ts';
@@ -73,6 +74,18 @@ describe('docs/control-plane.md', { timeout: 300_000 }, () => {
     expect(await remove()).toBe('deployment.apps/etcd-guard');
   });
 
+  test('a new node gets its stand-in when the Deployment is scaled', async () => {
+    await checkout.edit(
+      'deploy/control-plane/kustomization.yaml',
+      (text) => `${text}replicas: [{name: etcd-stand-in, count: 2}]\n`,
+    );
+    await checkout.paste(readBlock('docs/control-plane.md:stand-ins'));
+    await expect.poll(() => plane.listStandIns(), POLL).toHaveLength(2);
+    await checkout.paste('kubectl scale deployment etcd-stand-in -n etcd-control-plane --replicas=3');
+    await expectDrainable();
+    await remove();
+  });
+
   test("Helm 4 undoes init's changes only with --force-conflicts, and init makes them again", async () => {
     const upgrade = 'helm upgrade etcd-guard deploy/chart -n etcd-guard --reset-then-reuse-values';
     await checkout.paste('scripts/uninstall.sh\nhelm install etcd-guard deploy/chart -n etcd-guard --create-namespace');
@@ -81,6 +94,13 @@ describe('docs/control-plane.md', { timeout: 300_000 }, () => {
     await checkout.paste(`${upgrade} --force-conflicts`);
     expect(await readPodSpec()).not.toContain('--control-plane-cert=');
     await checkout.paste(readBlock('docs/control-plane.md:init'));
+    expect(await readPodSpec()).toContain('--control-plane-cert=');
+  });
+
+  test("with the chart's value, the replicas have the nodes' certificate without init", async () => {
+    const value = readInlineCode('docs/control-plane.md', 'controlPlane.enabled');
+    const install = `helm install etcd-guard deploy/chart -n etcd-guard --create-namespace --set ${value}`;
+    await checkout.paste(`scripts/uninstall.sh\n${install}`);
     expect(await readPodSpec()).toContain('--control-plane-cert=');
   });
 });

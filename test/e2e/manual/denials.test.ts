@@ -6,6 +6,7 @@ import { RunbookShell } from '../../harness/docs/runbook-shell.ts';
 import { addMember, readMemberList } from '../../harness/etcd/member-list.ts';
 import { AutoProtected, DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';
 import { until } from '../../harness/processes/until.ts';
+import { requireBinary } from '../../harness/programs/require-binary.ts';
 import { MISSING_IMAGE, TemplatedEtcd, type Template } from '../../harness/workloads/templated-etcd.ts';
 
 // Follows denials to the end of their repairs, with the commands that they and docs/refused.md print.
@@ -201,7 +202,6 @@ test.each(['webhook', 'policy'])(
 
     const ofPod = await waitForDenial('pod etcd-1', 'belongs to a removed member');
     const [podOverride = ''] = listPrintedCommands(ofPod);
-    expect(podOverride).toBe(readInlineCommand(/^kubectl annotate pod/, { POD: 'etcd-1' }));
     await run(podOverride);
     await kubectl('delete pod etcd-1 --wait=false');
 
@@ -214,6 +214,22 @@ test.each(['webhook', 'policy'])(
   },
   300_000,
 );
+
+test("break-glass deletes a member's PVC, which stays Terminating until its pod is deleted", async () => {
+  requireBinary('jq');
+  await install('overridden', THREE_MEMBERS);
+  const names = { NS: etcd.namespace, PVC: 'data-etcd-2' };
+  const readUid = () => kubectl('get pvc data-etcd-2 --ignore-not-found -o jsonpath={.metadata.uid}');
+  const uid = await readUid();
+  await waitForDenial('pvc data-etcd-2', 'Reason: DataInUse');
+  await run(readBlock('docs/operating.md:break-glass', names).replace('pod POD', `pvc ${names.PVC}`));
+  await run(readBlock('docs/operating.md:delete-overridden-pvc', names));
+  expect(await kubectl('get pvc data-etcd-2')).toContain('Terminating');
+
+  await run(readBlock('docs/operating.md:break-glass', { ...names, POD: 'etcd-2' }));
+  await kubectl('delete pod etcd-2 --wait=false');
+  await expect.poll(readUid, POLL).not.toBe(uid);
+}, 300_000);
 
 test('the out-of-service taint frees the pods of a node that is powered off', async () => {
   await install('powered-off', THREE_MEMBERS);

@@ -144,6 +144,13 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     await expectRunning(`etcd-guard:${RELEASED_TAG}`, 'reported');
     const replicaSets = await old.paste(readInlineCode('docs/upgrading.md', 'kubectl -n etcd-guard get replicasets'));
     expect(replicaSets).toContain(`etcd-guard:${NEW_TAG}`);
+
+    // The rollback in a new checkout of the old version.
+    await current.paste(readBlock('docs/upgrading.md:apply', values));
+    await expectRunning(`etcd-guard:${NEW_TAG}`, 'denied');
+    await old.paste(`tag=${RELEASED_TAG}\n${readBlock('docs/upgrading.md:write-kustomization', values)}`);
+    await old.paste(readBlock('docs/upgrading.md:apply', values));
+    await expectRunning(`etcd-guard:${RELEASED_TAG}`, 'denied');
   });
 
   test('a kustomization that contains the checkout can start a trial once it has its own directory', async () => {

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock } from '../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../harness/docs/inline-code.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { InstalledGuard } from '../../harness/installations/installed-guard.ts';
 import { findHelmBinary } from '../../harness/programs/helm.ts';
@@ -78,6 +79,15 @@ test('with kustomize, Prometheus selects the same', MINUTES, async () => {
   const selected = await readSelected();
   expect(selected).toContain('"replacement":"quorum-guard"');
   expect(selected).toContain(RUNBOOK);
+});
+
+test('after the switch to audit mode, the alert rules stay until they are deleted', MINUTES, async () => {
+  await checkout.paste(readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' }));
+  expect(await readSelected()).toContain(RUNBOOK);
+  await checkout.paste(readInlineCode('docs/audit-mode.md', 'kubectl delete prometheusrule'));
+  expect(await readSelected()).not.toContain(RUNBOOK);
+  await checkout.paste(readBlock('docs/audit-mode.md:kustomize-enforce', { DIRECTORY: 'local' }));
+  expect(await readSelected()).toContain(RUNBOOK);
 });
 
 test("the components of docs/security.md give the PodMonitor the metrics port's token", MINUTES, async () => {

@@ -1,6 +1,7 @@
 // Follows the manual's tasks for the optional features, and for an outage of etcd-guard.
 // Each test starts where the one above it ends.
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
+import { parse } from 'yaml';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock, type BlockId } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
@@ -73,6 +74,18 @@ test('a replica creates the deleted Lease again, as the runbook says', async () 
   await expect.poll(readUid, POLL).toMatch(new RegExp(String.raw`^(?!${uid})[\da-f-]+$`));
 });
 
+test("a replica that is deleted with the runbook's command is replaced", async () => {
+  const listReplicas = async () =>
+    (await checkout.paste('kubectl get pods -n etcd-guard -o jsonpath={.items[*].metadata.name}')).split(' ');
+  const [POD = ''] = await listReplicas();
+  await checkout.paste(
+    readInlineCode('docs/runbooks/EtcdGuardReplicaDown.md', 'kubectl -n etcd-guard delete', { POD }),
+  );
+  expect(await listReplicas()).not.toContain(POD);
+  await expect.poll(listReplicas, POLL).toHaveLength(2);
+  await cluster.waitForRollout();
+});
+
 async function lock(...resources: readonly string[]): Promise<void> {
   const labels = { aura: 'red' };
   const metadata = { name: 'red', namespace: 'locked', labels };
@@ -107,6 +120,42 @@ describe('locks', () => {
     expect(await checkout.paste('kubectl get namespaces -l etcd-guard.io/lock=enabled -o name')).toBe(
       'namespace/locked',
     );
+  });
+
+  test('only warn with enforcement Warn, and expire at their time', async () => {
+    const patch = (spec: object) =>
+      cluster.api.admin.patch('/apis/etcd-guard.io/v1alpha1/namespaces/locked/exclusivelocks/red', { spec });
+    await lock('cronjobs.batch');
+    await patch({ enforcement: 'Warn' });
+    await expect.poll(tryChange, POLL).toMatch(/^Warning: .*ExclusiveLock[^]*annotated/);
+    await patch({ enforcement: 'Deny', until: '2020-01-01T00:00:00Z' });
+    await expect.poll(tryChange, POLL).toMatch(/^cronjob\S+ annotated/);
+    await patch({ until: '2100-01-01T00:00:00Z' });
+    await expect.poll(tryChange, POLL).toContain('denied by ExclusiveLock');
+  });
+
+  test("let a StatefulSet replace its pods once they list the StatefulSet's controller", async () => {
+    const matchLabels = { app: 'web' };
+    const template = {
+      metadata: { labels: matchLabels },
+      spec: { nodeName: NODE, containers: [{ name: 'web', image: 'none' }] },
+    };
+    const metadata = { name: 'web', namespace: 'locked' };
+    const applyLock = (exclusive: readonly unknown[]) => {
+      const spec = { selector: { matchLabels }, operations: ['DELETE'], exclusive };
+      return cluster.api.apply({ apiVersion: 'etcd-guard.io/v1alpha1', kind: 'ExclusiveLock', metadata, spec });
+    };
+    const spec = { serviceName: 'web', selector: { matchLabels }, template };
+    await cluster.api.apply({ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata, spec });
+    const waitForRollout = () => checkout.paste('kubectl rollout status statefulset web -n locked --timeout=100s');
+    await waitForRollout();
+    await applyLock([]);
+    await checkout.paste('kubectl rollout restart statefulset web -n locked');
+    const listEvents = () => checkout.paste('kubectl get events -n locked --field-selector reason=FailedDelete');
+    await expect.poll(listEvents, POLL).toContain('denied by ExclusiveLock');
+
+    await applyLock([parse(readInlineCode('docs/locks.md', '{kind: ServiceAccount'))]);
+    expect(await waitForRollout()).toContain('1 new pods have been updated');
   });
 
   test('are all disabled without their webhook configuration', async () => {

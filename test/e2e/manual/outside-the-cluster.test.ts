@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { parse, parseAllDocuments, stringify } from 'yaml';
 import { z } from 'zod';
 import { readBlock } from '../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../harness/docs/inline-code.ts';
 import { LASTING_LEADER } from '../../harness/etcd/etcd-cluster.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { GUARD_USER } from '../../harness/installations/guarded-cluster.ts';
@@ -69,11 +70,14 @@ test('etcd-guard on a host outside the cluster protects etcd', { timeout: MINUTE
   );
 
   const FILE = await api.writeKubeconfig({ user: GUARD_USER });
-  server = await ManagedProcess.start('bash', ['-ec', readBlock('docs/install/platforms.md:serve-outside', { FILE })], {
+  const serve = readBlock('docs/install/platforms.md:serve-outside', { FILE }).trim();
+  const flag = readInlineCode('docs/install/platforms.md', '--metrics-listen');
+  server = await ManagedProcess.start('bash', ['-ec', `${serve} ${flag}`], {
     cwd: checkout.path,
     env: checkout.environment,
     ready: ({ output }) => output.includes('listening'),
   });
+  expect(server.output).toContain('"http":"127.0.0.1:8080"');
   const status = await checkout.paste(readBlock('docs/install/platforms.md:protect-outside', { NS: 'default' }));
   expect(status).toMatch(/^default\/etcd +etcd-0 +3\/3 /m);
   await expect.poll(() => tryToDelete('etcd-0'), POLL).toContain('etcd-0 leads etcd cluster default/etcd');
@@ -96,4 +100,40 @@ test('pods that do not look like etcd are protected once they have the label', {
   }
   await expect.poll(() => tryToDelete('db-0'), POLL).toContain('db-0 leads etcd cluster default/db');
   await expect.poll(readGuard, POLL).not.toContain('NoSignOfEtcd');
+
+  const template = { metadata: { labels: { 'etcd-guard.io/runs': 'etcd' } } };
+  await api.admin.patch('/apis/apps/v1/namespaces/default/statefulsets/db', { spec: { template } });
+  await checkout.paste('kubectl rollout status statefulset db --timeout=200s');
+  await workloads.at(-1)?.etcd.moveLeader('db-0');
+  await expect.poll(() => tryToDelete('db-0'), POLL).toContain('db-0 leads etcd cluster default/db');
 });
+
+test(
+  'status no longer warns of an unknown data directory once a mount is read-only',
+  { timeout: MINUTES_MS },
+  async () => {
+    await startEtcd({
+      name: 'scripted',
+      firstHost: 127,
+      claims: true,
+      spec: (etcd) => {
+        const ports = [{ name: 'client', containerPort: etcd.member('scripted-0').port }];
+        const volumeMounts = [
+          { name: 'data', mountPath: '/data' },
+          { name: 'tools', mountPath: '/tools' },
+        ];
+        const container = { name: 'etcd', image: 'etcd:test', command: ['/tools/start.sh'], ports, volumeMounts };
+        return { containers: [container], volumes: [{ name: 'tools', emptyDir: {} }] };
+      },
+    });
+    const setting = readInlineCode('docs/limits.md', 'readOnly');
+    const readStatus = () => checkout.show('etcd-guard status scripted -n default');
+    await expect.poll(readStatus, POLL).toContain(setting);
+
+    const containers = [{ name: 'etcd', volumeMounts: [{ mountPath: '/tools', ...parse(setting) }] }];
+    await checkout.paste(`kubectl patch statefulset scripted -p '${JSON.stringify({ spec: { template: { spec: { containers } } } })}'
+    kubectl rollout status statefulset scripted --timeout=200s`);
+    await expect.poll(readStatus, POLL).toMatch(/^default\/scripted +\S+ +3\/3 /m);
+    expect(await readStatus()).not.toContain(setting);
+  },
+);

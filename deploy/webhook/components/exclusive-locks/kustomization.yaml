@@ -2,8 +2,7 @@
 # describes how to use them, what is always allowed, and how to remove them. Without this component, the API server does
 # not call etcd-guard for locks.
 #
-# For Kubernetes before 1.25: apply the files one by one with kubectl apply --validate=false, and add
-# --exclusive-locks to the arguments of the Deployment.
+# For Kubernetes before 1.25, that page has other commands.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { readBlock } from '../../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../../harness/docs/inline-code.ts';
 import { readPage } from '../../../harness/docs/pages.ts';
 import { getName } from '../../driver/pods.ts';
 import { attempt, kubectl, ROOT, run } from '../../driver/programs.ts';
@@ -31,10 +32,15 @@ async function setValue(assignment: string): Promise<void> {
   await run('helm', [...upgrade, '--set', assignment]);
 }
 
-async function observe(stage: Stage): Promise<void> {
+/** `port` is the metrics port, which the pages tell the reader to change for host-network. */
+async function observe(stage: Stage, port = '8080'): Promise<void> {
   const terminal = new Terminal();
   await expectLeaderKept(stage);
-  const denials = await terminal.paste(readBlock('docs/metrics.md:denials'));
+  const [replica] = stage.guard.replicas;
+  assert.ok(replica, 'etcd-guard has no replica');
+  const askReadiness = readBlock('docs/guard-down.md:ask-readiness', { POD: getName(replica) });
+  assert.equal((await terminal.paste(askReadiness.replace('8080', port))).trim(), 'ok');
+  const denials = await terminal.paste(readBlock('docs/metrics.md:denials').replace('8080', port));
   assert.match(denials, /^pod\/etcd-guard-\S+ etcdguard_denials_total\{.*reason="LeaderProtected".*\} [1-9]/m);
 
   const forward = terminal.start(['bash', '-c', readBlock('docs/observability.md:port-forward')]);
@@ -45,6 +51,18 @@ async function observe(stage: Stage): Promise<void> {
     return page.includes('etcd/etcd') && page.includes('May it be deleted now?');
   });
   forward.kill('SIGINT');
+}
+
+async function observeOnHostNetwork(stage: Stage): Promise<void> {
+  const port = readInlineCode('docs/metrics.md', '10080');
+  assert.equal(readInlineCode('docs/guard-down.md', '10080'), port);
+  // Each replica needs a node of its own.
+  await setValue('hostNetwork.enabled=true,replicaCount=1');
+  await waitUntil('the old replicas are gone', () =>
+    [...stage.guard.pods.values()].every(({ spec }) => spec?.hostNetwork),
+  );
+  await awaitProtected(stage);
+  await observe(stage, port);
 }
 
 /** Waits until each replica serves the certificate in this file, which it shows by the time of expiry. */
@@ -164,5 +182,13 @@ export const MANUAL: readonly Scenario[] = [
     changesInstallation: true,
     needsPolicies: true,
     run: harden,
+  },
+  {
+    name: 'host-network',
+    purpose: "on the host's network, the manual's commands show the denials and the status page",
+    installation: AUTO_PROTECT,
+    changesInstallation: true,
+    needsPolicies: true,
+    run: observeOnHostNetwork,
   },
 ];

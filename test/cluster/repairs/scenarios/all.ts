@@ -8,9 +8,9 @@ import { members, missing } from './maintenance.ts';
 import { options, runbooks, shrink } from './operating.ts';
 import { killed, snapshot, stale, volumes } from './outages.ts';
 import { passwordless, quota, replaced, split } from './refusals.ts';
-import { bitnami, declined, five, stray, terminating } from './replacements.ts';
-import { guessed, hook, recovery, unannounced } from './scripts.ts';
-import { single } from './single.ts';
+import { bitnami, configured, declined, five, stray, terminating } from './replacements.ts';
+import { forced, guessed, hook, recovery, unannounced, unhooked } from './scripts.ts';
+import { grow, single } from './single.ts';
 import { example, login } from './usage.ts';
 
 /** The longest first, so that a run does not end with one that is left alone. */
@@ -31,6 +31,9 @@ export const SCENARIOS: readonly Scenario[] = [
   wal,
   credentials,
   single,
+  unhooked,
+  grow,
+  forced,
   missing,
   five,
   terminating,
@@ -40,6 +43,7 @@ export const SCENARIOS: readonly Scenario[] = [
   authorities,
   bitnami,
   stray,
+  configured,
   silent,
   previous,
   colleague,

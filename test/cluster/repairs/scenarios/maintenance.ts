@@ -60,6 +60,15 @@ async function clearNoSpaceAlarm({ etcd, page }: Site): Promise<void> {
   await page.follow('docs/repair.md:disarm', { VIA });
 }
 
+async function raiseQuota({ etcd, page }: Site): Promise<void> {
+  await exceedQuota(etcd);
+  await page.watch('docs/repair.md:alarms', { VIA }, /NOSPACE/);
+  await etcd.kubectl('set', 'env', 'statefulset/etcd', '-c', 'etcd', 'ETCD_QUOTA_BACKEND_BYTES=1073741824');
+  await etcd.kubectl('rollout', 'status', 'statefulset/etcd', '--timeout=5m');
+  await page.follow('docs/repair.md:disarm', { VIA });
+  await putMegabyte(etcd, 'large');
+}
+
 export const members: Scenario = {
   name: 'members',
   summary: 'members are replaced and removed, and alarms are cleared',
@@ -70,6 +79,7 @@ export const members: Scenario = {
     await removeMemberWithoutPod(site);
     await clearCorruptAlarm(site);
     await clearNoSpaceAlarm(site);
+    await raiseQuota(site);
   },
 };
 

@@ -90,12 +90,32 @@ async function runInReplica(site: Site): Promise<void> {
   }
 }
 
+/** Runs `init` in etcd-guard's pod: for the namespace, for one etcd cluster, and for all namespaces. */
 async function recreateGuard({ etcd, terminal }: Site): Promise<void> {
-  await etcd.patchGuard({ policy: { deletionProtection: false } });
-  await retry('the EtcdGuard is deleted', () => etcd.kubectl('delete', 'etcdguard', etcd.name));
-  await terminal.paste(readInlineCode('docs/runbooks/EtcdGuardUnguardedPods.md', 'kubectl exec', getNames(etcd)));
-  await awaitGuarded(etcd);
+  const init = readInlineCode('docs/runbooks/EtcdGuardUnguardedPods.md', 'kubectl exec', getNames(etcd));
+  for (const command of [init, init.replace(' init', ` init ${etcd.name}`)]) {
+    await etcd.patchGuard({ policy: { deletionProtection: false } });
+    await retry('the EtcdGuard is deleted', () => etcd.kubectl('delete', 'etcdguard', etcd.name));
+    assert.match(await terminal.paste(command), /etcdguard\S+ created/);
+    await awaitGuarded(etcd);
+  }
   await etcd.patchGuard({ policy: { deletionProtection: true } });
+
+  const alias = `shopt -s expand_aliases\n${readBlock('docs/command-line.md:alias')}`;
+  const { stdout } = await terminal.attempt(alias + readInlineCode('docs/auto-protect.md', 'etcd-guard init -A'));
+  assert.match(stdout, new RegExp(`kind: EtcdGuard\nmetadata:\n  name: etcd\n  namespace: ${etcd.namespace}\n`));
+}
+
+/** The runbook EtcdGuardNoLeader says that a login fails without a quorum. */
+async function logInWithoutQuorum({ etcd, terminal }: Site, options: readonly string[]): Promise<void> {
+  const [command = ''] = listRunbookCommands('EtcdGuardNoLeader.md').filter((line) => line.includes('etcdctl'));
+  await etcd.patchGuard({ suspend: true });
+  await retry('etcd is scaled down', () => etcd.kubectl('scale', 'statefulset/etcd', '--replicas=1'));
+  await waitUntil('only etcd-0 is left', () => etcd.pods.size === 1);
+  const { output } = await terminal.attempt(`${fillIn(command, getNames(etcd))} ${options.join(' ')}`);
+  assert.match(output, /deadline exceeded|no leader/);
+  await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=3');
+  await etcd.patchGuard({ suspend: false });
 }
 
 export const runbooks: Scenario = {
@@ -122,16 +142,11 @@ export const options: Scenario = {
     etcd.etcdctlFlags.push(`--user=root:${password}`);
     await settle(etcd);
     const login = readBlock('docs/repair.md:login', { NS: etcd.namespace, SECRET: 'etcd-login', KEY: 'password' });
-    await runEtcdctl(site, [readBlock('docs/repair.md:tls').trim(), login.trim()]);
+    const flags = [readBlock('docs/repair.md:tls').trim(), login.trim()];
+    await runEtcdctl(site, flags);
+    await logInWithoutQuorum(site, flags);
   },
 };
-
-function awaitVoters(etcd: RepairedEtcd, count: number): Promise<boolean> {
-  return waitUntil(`etcd has ${count} healthy voters`, async () => {
-    const { voters, healthyVoters } = (await etcd.readGuard())?.status ?? {};
-    return voters === count && healthyVoters === count;
-  });
-}
 
 /** Returns the former value of ETCD_INITIAL_CLUSTER. */
 async function addFourthMember(etcd: RepairedEtcd): Promise<string> {
@@ -145,7 +160,7 @@ async function addFourthMember(etcd: RepairedEtcd): Promise<string> {
   await etcd.kubectl('set', 'env', 'statefulset/etcd', ...settings);
   await retry('etcd-3 is added', () => etcd.etcdctl('etcd-0', ['member', 'add', 'etcd-3', `--peer-urls=${url}`]));
   await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=4');
-  await awaitVoters(etcd, 4);
+  await etcd.awaitHealthyVoters(4);
   await awaitKeys(etcd, 'etcd-3', 'first');
   return members;
 }
@@ -188,6 +203,16 @@ async function readUnusedClaim(site: Site, PVC: string): Promise<void> {
   await copyDatabase(site, readStart('0').replace(' runAsNonRoot: true,', ''));
 }
 
+/** etcdutl accepts a plain copy of the database only with the flag that docs/deletion-protection.md names. */
+async function restoreWithEtcdutl(etcd: RepairedEtcd): Promise<void> {
+  const restore = (directory: string, ...flags: readonly string[]): Promise<string> => {
+    const command = ['etcdutl', 'snapshot', 'restore', '/var/lib/etcd/data/member/snap/db', ...flags];
+    return etcd.kubectl('exec', 'etcd-0', '--', ...command, `--data-dir=/var/lib/etcd/${directory}`);
+  };
+  await assert.rejects(restore('refused'), /missing hash/);
+  await restore('copy', readInlineCode('docs/deletion-protection.md', '--skip-hash-check'));
+}
+
 export const shrink: Scenario = {
   name: 'shrink',
   summary: 'four members shrink to three, and etcd is restored from the database on the unused PVC',
@@ -197,6 +222,7 @@ export const shrink: Scenario = {
     const PVC = 'data-etcd-3';
     await install(etcd);
     const members = await addFourthMember(etcd);
+    await etcd.patchGuard({ members: { voters: 4 } });
 
     const { id } = findMemberRow(await follow(site, 'docs/operating.md:list-members'), 'etcd-3');
     // etcd changes its member list only once all members have been connected for five seconds.
@@ -205,13 +231,16 @@ export const shrink: Scenario = {
     await readUnusedClaim(site, PVC);
     await follow(site, 'docs/operating.md:delete-pvc', { PVC });
     assert.equal(await etcd.kubectl('get', 'pvc', PVC, '--ignore-not-found'), '');
+    await waitUntil('a voter is missed', async () => (await etcd.kubectl('get', 'etcdguards')).includes('VotersLost'));
+    await etcd.patchGuard({ members: { voters: 3 } });
     await follow(site, 'docs/operating.md:hold');
     await etcd.kubectl('set', 'env', 'statefulset/etcd', `ETCD_INITIAL_CLUSTER=${members}`);
     await follow(site, 'docs/replace-member.md:resume');
-    await awaitVoters(etcd, 3);
+    await etcd.awaitHealthyVoters(3);
     await checkKeys(etcd, ['first']);
 
     await writeKeys(etcd, 'undone');
     await restore.expect(DONE, /old\.db/, forceSnapshot('old.db'));
+    await restoreWithEtcdutl(etcd);
   },
 };

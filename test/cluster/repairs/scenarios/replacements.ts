@@ -1,12 +1,18 @@
 // The variants of docs/replace-member.md.
+import type { V1ConfigMap } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
+import { stringify } from 'yaml';
 import { readBlock } from '../../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../../harness/docs/inline-code.ts';
 import { findMemberRow } from '../../driver/member-table.ts';
 import { pause, waitUntil } from '../../driver/wait.ts';
 import { enableAuthentication } from '../access.ts';
 import { crash, loseVolume } from '../damage.ts';
+import type { RepairedEtcd } from '../etcd.ts';
 import { install } from '../install.ts';
+import { apply } from '../manifests.ts';
 import { answerPrompts } from '../page.ts';
+import { awaitGuarded } from '../protection.ts';
 import { retry } from '../retry.ts';
 import type { Scenario } from '../scenario.ts';
 import { removeMember, resumeUpdates, transferLeadership, VIA } from '../steps.ts';
@@ -131,5 +137,59 @@ export const bitnami: Scenario = {
     assert.doesNotMatch(output, /Do you want to continue/);
     await retry('etcd-2 is added', () => etcd.etcdctl(VIA, ['member', 'add', 'etcd-2', `--peer-urls=${peerUrl}`]));
     await resumeUpdates(site);
+  },
+};
+
+/** etcd ignores its variables if it has a config file. The start script fills in the pod's name. */
+async function writeConfigFile(etcd: RepairedEtcd, state: string): Promise<void> {
+  const settings = {
+    name: 'POD',
+    'data-dir': '/var/lib/etcd/data',
+    'listen-client-urls': 'http://0.0.0.0:2379',
+    'advertise-client-urls': etcd.getPeerUrl('POD').replace('2380', '2379'),
+    'listen-peer-urls': 'http://0.0.0.0:2380',
+    'initial-advertise-peer-urls': etcd.getPeerUrl('POD'),
+    'listen-metrics-urls': 'http://0.0.0.0:2381',
+    'initial-cluster': etcd.formatInitialCluster(etcd.members),
+    'initial-cluster-state': state,
+  };
+  const configMap: V1ConfigMap = {
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    metadata: { name: 'config' },
+    data: { 'etcd.yaml': stringify(settings) },
+  };
+  await apply(etcd, [configMap]);
+}
+
+export const configured: Scenario = {
+  name: 'configured',
+  summary: 'a member is replaced; a config file sets the state, and the update strategy has a partition',
+  keeps: ['first'],
+  async run(site) {
+    const { etcd, terminal, page } = site;
+    const script = `/shell/busybox sed s/POD/$ETCD_NAME/ /config/etcd.yaml >/shell/etcd.yaml
+      exec etcd --config-file=/shell/etcd.yaml`;
+    const updateStrategy = { type: 'RollingUpdate', rollingUpdate: { partition: 1 } };
+    await writeConfigFile(etcd, 'new');
+    await install(etcd, {
+      scripted: true,
+      configMap: { name: 'config', mountPath: '/config' },
+      container: { command: ['/shell/busybox', 'sh', '-c', script] },
+      set: { updateStrategy },
+    });
+    await transferLeadership(etcd, VIA);
+    const names = { NAME: etcd.name, NS: etcd.namespace };
+    const printStrategy = readInlineCode('docs/replace-member.md', 'kubectl get statefulset', names);
+    const before = await terminal.paste(printStrategy);
+    assert.match(before, /"partition":1/);
+
+    await page.follow('docs/replace-member.md:hold');
+    await writeConfigFile(etcd, 'existing');
+    await page.repeat('docs/replace-member.md:add', await removeMember(site, 'etcd-2'));
+    await awaitGuarded(etcd);
+    page.addOptions('"type":"RollingUpdate"', readInlineCode('docs/replace-member.md', ',"rollingUpdate"'));
+    await resumeUpdates(site);
+    assert.equal(await terminal.paste(printStrategy), before);
   },
 };

@@ -7,9 +7,19 @@ import { install } from '../install.ts';
 import { answerPrompts } from '../page.ts';
 import { retry } from '../retry.ts';
 import type { Scenario, Site } from '../scenario.ts';
-import { deleteOldData, resumeUpdates, VIA } from '../steps.ts';
+import { addMember, deleteOldData, resumeUpdates, VIA } from '../steps.ts';
 
 const UNTIL = 'etcd-guard.io/break-glass-until';
+
+/** Returns the output of the restore. */
+async function restoreOneMember({ etcd, page }: Site): Promise<string> {
+  await page.follow('docs/repair.md:save', { POD: VIA, FILE: 'saved.db' });
+  await page.follow('docs/repair.md:shrink');
+  await waitUntil('only etcd-0 is left', () => etcd.pods.size === 1);
+  const output = await page.follow('docs/repair.md:other', { FILE: 'saved.db' }, { input: 'yes\n' });
+  await etcd.awaitHealthyVoters(1);
+  return output;
+}
 
 /** Declines the deletion of the PVC, comes back after the override has expired, and then confirms the deletion. */
 async function moveAside({ etcd, page }: Site, claim: string): Promise<void> {
@@ -55,12 +65,7 @@ export const single: Scenario = {
   async run(site) {
     const { etcd, page } = site;
     await install(etcd, { stateByFlag: true });
-    await page.follow('docs/repair.md:save', { POD: VIA, FILE: 'saved.db' });
-    await page.follow('docs/repair.md:shrink');
-    await waitUntil('only etcd-0 is left', () => etcd.pods.size === 1);
-    const restored = await page.follow('docs/repair.md:other', { FILE: 'saved.db' }, { input: 'yes\n' });
-    await etcd.awaitHealthyVoters(1);
-    await deleteOldData(site, restored, 'restricted');
+    await deleteOldData(site, await restoreOneMember(site), 'restricted');
 
     await moveAside(site, 'data-etcd-1');
     await moveAside(site, 'data-etcd-2');
@@ -70,6 +75,23 @@ export const single: Scenario = {
     await etcd.setStateFlag('existing');
     await page.follow('docs/repair.md:scale');
     await page.follow('docs/repair.md:regrow', {}, { input: 'yes\n' });
+    await resumeUpdates(site);
+  },
+};
+
+export const grow: Scenario = {
+  name: 'grow',
+  summary: 'etcd is restored as one member, and grows back without downtime',
+  keeps: ['first'],
+  async run(site) {
+    const { etcd, page } = site;
+    await install(etcd);
+    await restoreOneMember(site);
+    const readFirstMember = async () => (await etcd.readPod(VIA)).status?.containerStatuses?.[0]?.state;
+    const before = await readFirstMember();
+    for (const pod of ['etcd-1', 'etcd-2']) await moveAside(site, `data-${pod}`);
+    for (const pod of ['etcd-1', 'etcd-2']) await addMember(etcd, page, pod);
+    assert.deepEqual(await readFirstMember(), before, 'the first member has restarted');
     await resumeUpdates(site);
   },
 };

@@ -10,10 +10,12 @@ import { defer } from '../../driver/scope.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { RepairedEtcd } from '../etcd.ts';
 import { install } from '../install.ts';
+import { Page } from '../page.ts';
 import { awaitGuarded } from '../protection.ts';
 import { DONE, forceFrom, UNFINISHED } from '../restore.ts';
 import { retry } from '../retry.ts';
 import type { Scenario, Site } from '../scenario.ts';
+import { addMember } from '../steps.ts';
 
 const CREDENTIAL_VERSION = 'client.authentication.k8s.io/v1beta1';
 const CODE = /Enter the code (\d+)/;
@@ -86,18 +88,10 @@ async function awaitHealthy({ terminal }: Site, count: number): Promise<void> {
   });
 }
 
-async function addMemberWithTls(site: Site, example: RepairedEtcd): Promise<void> {
-  const etcdctl = `etcdctl ${readBlock('docs/repair.md:tls').trim()}`;
-  const paste = (commands: string): Promise<string> =>
-    retry('etcd accepts the change', () =>
-      site.terminal.paste(commands.replace('http://', 'https://').replace('etcdctl', etcdctl)),
-    );
-  const printed = await paste(readBlock('deploy/etcd/README.md:learner'));
-  const settings = printed.replaceAll('"', '').match(/^ETCD_INITIAL_CLUSTER(_STATE)?=.*/gm) ?? [];
-  await example.kubectl('set', 'env', 'statefulset/etcd', ...settings);
-  await example.kubectl('scale', 'statefulset/etcd', '--replicas=4');
-  await paste(readBlock('deploy/etcd/README.md:promote', { ID: /Member +(\w+) added/.exec(printed)?.[1] ?? '' }));
-  await awaitHealthy(site, 4);
+async function addMemberWithTls({ terminal }: Site, example: RepairedEtcd): Promise<void> {
+  const page = new Page(example, terminal);
+  page.addOptions('etcdctl', readBlock('docs/repair.md:tls'));
+  await addMember(example, page, 'etcd-3', 'https');
 }
 
 async function combineVariants({ terminal }: Site, { cluster, path }: RepairedEtcd): Promise<void> {

@@ -1,0 +1,187 @@
+// Each test installs etcd-guard with patches or an overlay that the manual describes, on a cluster that has only etcd.
+import { afterAll, afterEach, beforeAll, expect, inject, test } from 'vitest';
+import { parse, stringify } from 'yaml';
+import packageJson from '../../../package.json' with { type: 'json' };
+import { readBlock } from '../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../harness/docs/inline-code.ts';
+import { Checkout } from '../../harness/installations/checkout.ts';
+import { readSettings } from '../../harness/installations/settings.ts';
+import { UnprotectedCluster } from '../../harness/installations/unprotected-cluster.ts';
+import { findHelmBinary } from '../../harness/programs/helm.ts';
+
+const POLL = { timeout: 90_000, interval: 1_000 };
+const KUSTOMIZATION = readBlock('docs/install/kustomize.md:kustomization');
+
+let cluster: UnprotectedCluster;
+let checkout: Checkout;
+
+beforeAll(async () => {
+  const program = inject('program');
+  cluster = await UnprotectedCluster.start({ [packageJson.version]: program }, 135);
+  checkout = await Checkout.create(cluster.guard.api, { program, helm: await findHelmBinary() });
+});
+
+afterEach(() => checkout.paste('scripts/uninstall.sh'));
+
+afterAll(async () => {
+  await cluster?.stop();
+  await checkout?.remove();
+});
+
+const read = (object: string, path: string) =>
+  checkout.paste(`kubectl get ${object} -n etcd-guard -o 'jsonpath={${path}}'`);
+
+/** Returns the page's example, with these components where the page says to list them. */
+function addComponents(...names: readonly string[]): string {
+  const lines = names.map((name) => `  - ../deploy/webhook/components/${name}\n`).join('');
+  return KUSTOMIZATION.replace(/^.*etcd-only$/m, `${lines}$&`);
+}
+
+async function install(kustomization: string): Promise<void> {
+  await checkout.write('local/kustomization.yaml', kustomization);
+  await checkout.paste(readBlock('docs/install/kustomize.md:apply'));
+}
+
+async function protect(): Promise<void> {
+  await checkout.paste(readBlock('docs/installation.md:apply-guard', { NS: 'default' }));
+  await cluster.waitForProtection('denied');
+}
+
+async function stopReplicas(): Promise<void> {
+  await checkout.paste('kubectl scale deployment etcd-guard -n etcd-guard --replicas=0');
+  await expect.poll(() => checkout.paste('kubectl get pods -n etcd-guard -o name'), POLL).toBe('');
+}
+
+/** Returns an entry of `patches`. */
+function formatPatch(target: object, patch: unknown): string {
+  return `  - ${JSON.stringify({ target, patch: stringify(patch) })}\n`;
+}
+
+test('the patches change the Deployment and the egress, and the annotation for AKS is set', async () => {
+  const { egress } = parse(readBlock('docs/security.md:egress'));
+  const policy = { kind: 'NetworkPolicy', metadata: { name: 'etcd-guard' }, spec: { egress } };
+  await install(
+    KUSTOMIZATION +
+      readBlock('docs/install/kustomize.md:patch-deployment') +
+      readBlock('docs/install/kustomize.md:patch-port') +
+      formatPatch({ kind: 'NetworkPolicy' }, { apiVersion: 'networking.k8s.io/v1', ...policy }) +
+      readInlineCode('docs/install/platforms.md', 'commonAnnotations'),
+  );
+  await protect();
+  expect(await readSettings(cluster.guard.api.admin)).toMatchObject({
+    replicas: 1,
+    'args.--listen': ':10260',
+    'resources.limits.cpu': '1',
+    'resources.limits.memory': '768Mi',
+    'resources.requests.cpu': '250m',
+    'resources.requests.memory': '384Mi',
+  });
+  expect(await read('deployment/etcd-guard', '..ports[?(@.name=="https")].containerPort')).toBe('10260');
+  expect(await cluster.readPodSpec()).toMatchObject({
+    nodeSelector: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64' },
+  });
+  expect(JSON.parse(await read('networkpolicy/etcd-guard', '.spec.egress'))).toMatchObject(egress);
+  expect(JSON.parse(await read('validatingwebhookconfiguration/etcd-guard', '.metadata.annotations'))).toMatchObject({
+    'admissions.enforcer/disabled': 'true',
+  });
+});
+
+test("the patch for the failure policy gives the webhooks of the chart's value Fail", async () => {
+  const restarts = readInlineCode('docs/install/kustomize.md', 'restarts.auto');
+  const patch = readBlock('docs/install/kustomize.md:patch-failure-policy');
+  const withRestarts = patch.replace(/^(.*)pods\.auto\.etcd-guard\.io(.*\n)/m, `$&$1${restarts}$2`);
+  await install(`${addComponents('auto-protect', 'restarts')}patches:\n${withRestarts}`);
+  await cluster.waitForProtection('denied');
+
+  const listPolicies = async (command: string): Promise<readonly string[]> => {
+    const template = '{range .webhooks[*]}{.name}={.failurePolicy} {end}';
+    return (await checkout.paste(`${command} -o 'jsonpath=${template}'`)).split(' ').toSorted();
+  };
+  const values = `autoProtect.enabled=true,restarts.enabled=true,${readInlineCode('docs/install/kustomize.md', 'autoProtect.failurePolicy')}`;
+  const render = `helm template deploy/chart --kube-version 1.34.0 --set ${values} -s templates/validatingwebhookconfiguration.yaml`;
+  expect(await listPolicies('kubectl get validatingwebhookconfiguration etcd-guard')).toEqual(
+    await listPolicies(`${render} | kubectl create --dry-run=client -f -`),
+  );
+});
+
+test('with another namespaceSelector and the same change to isSelected, the webhook decides about PVCs', async () => {
+  const components = addComponents('auto-protect', 'auto-protect-deletion-protection');
+  await install(components);
+  const path = '.spec.variables[*].name';
+  const index = (await read('validatingadmissionpolicy/deletion-protection.etcd-guard.io', path))
+    .split(' ')
+    .indexOf(readInlineCode('docs/install/kustomize.md', 'isSelected'));
+  const claims = (await read('validatingwebhookconfiguration/etcd-guard', '.webhooks[*].name'))
+    .split(' ')
+    .indexOf('claims.etcd-guard.io');
+  const tryDeletion = () => checkout.show('kubectl delete pvc data-etcd-0 --dry-run=server');
+  await expect.poll(() => checkout.show('kubectl delete etcdguard etcd --dry-run=server'), POLL).toContain('denied');
+  await checkout.paste('kubectl label namespace default --overwrite etcd-guard.io/protect=mine');
+  await expect.poll(tryDeletion, POLL).toContain('its namespace lacks the label');
+
+  const selector = { matchLabels: { 'etcd-guard.io/protect': 'mine' } };
+  const isSelected = "variables.labels[?'etcd-guard.io/protect'].orValue('') == 'mine'";
+  await install(
+    `${components}patches:\n` +
+      formatPatch({ kind: 'ValidatingWebhookConfiguration' }, [
+        { op: 'replace', path: `/webhooks/${claims}/namespaceSelector`, value: selector },
+      ]) +
+      formatPatch({ kind: 'ValidatingAdmissionPolicy', name: 'deletion-protection.*' }, [
+        { op: 'replace', path: `/spec/variables/${index}/expression`, value: isSelected },
+      ]),
+  );
+  await expect.poll(tryDeletion, POLL).toContain('admission webhook "claims.etcd-guard.io" denied the request');
+  await checkout.paste('kubectl label namespace default etcd-guard.io/protect-');
+});
+
+test('without the permission to create Secrets, the empty Secret is filled, also after the CA is replaced', async () => {
+  const labels = parse(readInlineCode('docs/certificates.md', 'app.kubernetes.io/managed-by'));
+  const metadata = { name: 'etcd-guard-tls', namespace: 'etcd-guard', labels };
+  await checkout.write('local/secret.yaml', stringify({ apiVersion: 'v1', kind: 'Secret', metadata }));
+  const withhold = formatPatch({ kind: 'Role', name: 'etcd-guard-certificate' }, [{ op: 'remove', path: '/rules/1' }]);
+  await install(`${KUSTOMIZATION.replace('resources:\n', '$&  - secret.yaml\n')}patches:\n${withhold}`);
+  const canCreate = 'kubectl auth can-i create secrets -n etcd-guard --as=system:serviceaccount:etcd-guard:etcd-guard';
+  expect(await checkout.show(canCreate)).toBe('no');
+  await protect();
+
+  const readCa = () => read('secret/etcd-guard-tls', String.raw`.data.ca\.crt`);
+  const first = await readCa();
+  await checkout.paste(readBlock('docs/certificates.md:replace-ca', { DIRECTORY: 'local' }));
+  await cluster.waitForProtection('denied');
+  expect(await readCa()).not.toBe(first);
+});
+
+test("with their conditions, locks allow the garbage collector's deletions during an outage", async () => {
+  const name = readInlineCode('docs/locks.md', 'exclusive-locks-conditions');
+  const components = ['exclusive-locks', name].map((component) => `../deploy/webhook/components/${component}`);
+  await install(stringify({ resources: ['../deploy/webhook'], components }));
+  await checkout.paste(`kubectl create configmap owned
+    kubectl label namespace default etcd-guard.io/lock=enabled`);
+  await stopReplicas();
+  const tryAs = (user: string) =>
+    checkout.show(`kubectl delete configmap owned --as=${user} --as-group=system:masters`);
+  expect(await tryAs('kim')).toContain('failed calling webhook "locks.etcd-guard.io"');
+  expect(await tryAs('system:serviceaccount:kube-system:generic-garbage-collector')).toContain('"owned" deleted');
+  await checkout.paste('kubectl label namespace default etcd-guard.io/lock-');
+});
+
+test('the overlay fail-open protects the leader only while etcd-guard is up', async () => {
+  await checkout.paste(
+    `kubectl apply -k ${readInlineCode('docs/install/kustomize.md', 'deploy/overlays/webhook/fail')}`,
+  );
+  await cluster.guard.waitForRollout();
+  await protect();
+  await stopReplicas();
+  expect(await checkout.show('kubectl delete pod etcd-0 --dry-run=server')).toContain('"etcd-0" deleted');
+});
+
+test('the overlay private-registry sets the image and the pull secret', async () => {
+  const overlay = readInlineCode('docs/install/kustomize.md', 'deploy/overlays/webhook/private');
+  await checkout.paste(`kubectl apply -k ${overlay}`);
+  await cluster.guard.waitForRollout();
+  await protect();
+  expect(await cluster.readPodSpec()).toMatchObject({
+    image: `registry.example.com/etcd-guard:${packageJson.version}`,
+    imagePullSecrets: [{ name: 'registry' }],
+  });
+});
