@@ -375,33 +375,37 @@ describe('the self-managed certificate, with two replicas and the shipped permis
       expect(type).toBe('kubernetes.io/tls');
     });
 
-    test('scripts/webhook-certs.sh gets the certificate signed by an intermediate CA in the cluster', async () => {
+    test('scripts/webhook-certs.sh gets the certificate signed by an intermediate CA in the cluster, and renews it', async () => {
       const authority = await (await CertificateAuthority.create('root')).createIntermediate('signer of this cluster');
       const ca = await authority.writeTo(directory.path, 'signer.crt');
       const made = join(directory.path, 'signed');
-      const asked = run('webhook-certs.sh', '--signer', 'example.com/webhooks', '--ca', ca, made);
       const requests = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
-      const name = await until('the request is approved', async () => {
-        const [one] = await api.admin.list(requests);
-        return one?.status?.['conditions'] === undefined ? undefined : one.metadata.name;
-      });
-      // Act as the signer: issue a certificate for the key in the request.
-      await writeFile(join(directory.path, 'signer.key'), await authority.exportKey());
-      const { request } = z.object({ request: z.string() }).parse((await api.admin.get(`${requests}/${name}`)).spec);
-      await writeFile(join(directory.path, 'asked.csr'), Buffer.from(request, 'base64'));
-      const { stdout: cert } = await execa(
-        requireBinary('openssl'),
-        'x509 -req -in asked.csr -CA signer.crt -CAkey signer.key -CAcreateserial -days 30 -copy_extensions copy'.split(
-          ' ',
-        ),
-        { cwd: directory.path },
-      );
-      await api.admin.patch(`${requests}/${name}/status`, {
-        status: { certificate: Buffer.from(`${cert}\n`).toString('base64') },
-      });
-      expect(await asked).toMatchObject({ exitCode: 0 });
-      const leaf = new X509Certificate(await readFile(join(made, 'tls.crt')));
-      expect(leaf.checkHost('etcd-guard.etcd-guard.svc')).toBeDefined();
+      const issue = async (): Promise<X509Certificate> => {
+        const asked = run('webhook-certs.sh', '--signer', 'example.com/webhooks', '--ca', ca, made);
+        const name = await until('the request is approved', async () => {
+          const [one] = await api.admin.list(requests);
+          return one?.status?.['conditions'] === undefined ? undefined : one.metadata.name;
+        });
+        // Act as the signer: issue a certificate for the key in the request.
+        await writeFile(join(directory.path, 'signer.key'), await authority.exportKey());
+        const { request } = z.object({ request: z.string() }).parse((await api.admin.get(`${requests}/${name}`)).spec);
+        await writeFile(join(directory.path, 'asked.csr'), Buffer.from(request, 'base64'));
+        const { stdout: cert } = await execa(
+          requireBinary('openssl'),
+          'x509 -req -in asked.csr -CA signer.crt -CAkey signer.key -CAcreateserial -days 30 -copy_extensions copy'.split(
+            ' ',
+          ),
+          { cwd: directory.path },
+        );
+        await api.admin.patch(`${requests}/${name}/status`, {
+          status: { certificate: Buffer.from(`${cert}\n`).toString('base64') },
+        });
+        expect(await asked).toMatchObject({ exitCode: 0 });
+        return new X509Certificate(await readFile(join(made, 'tls.crt')));
+      };
+      const [first, renewed] = [await issue(), await issue()];
+      expect(renewed.checkHost('etcd-guard.etcd-guard.svc')).toBeDefined();
+      expect(renewed.serialNumber).not.toBe(first.serialNumber);
       expect(await api.admin.list(requests)).toStrictEqual([]);
     });
 

@@ -128,7 +128,6 @@ test("an EtcdGuard in etcd's chart outlasts the uninstall once it has the annota
   };
   await writeGuard({ name: 'db' });
   await run(`helm install db ${chart.path}`);
-  await db.waitForRollout();
   await writeGuard({ name: 'db', annotations });
   await run(`helm upgrade db ${chart.path}`);
 

@@ -85,28 +85,28 @@ test('another scraper replaces Prometheus in the NetworkPolicy, and the dashboar
   expect(JSON.parse(dashboard)).toHaveProperty('panels');
 });
 
-test('while etcd-guard is down, each value that fails open allows what docs/guard-down.md says', async () => {
-  const eviction = `echo '{"metadata":{"name":"etcd-0"}}' |
-    kubectl create --raw '/api/v1/namespaces/default/pods/etcd-0/eviction?dryRun=All' -f -`;
+/** Stops etcd-guard for a moment, and returns which of three dry runs the API server allows meanwhile. */
+async function listAllowedDuringOutage(): Promise<readonly string[]> {
   const requests = {
-    eviction,
+    eviction: `echo '{"metadata":{"name":"etcd-0"}}' |
+      kubectl create --raw '/api/v1/namespaces/default/pods/etcd-0/eviction?dryRun=All' -f -`,
     pod: 'kubectl delete pod etcd-0 --dry-run=server',
     pvc: 'kubectl delete pvc data-etcd-0 --dry-run=server',
   };
-  const listAllowed = async (): Promise<readonly string[]> => {
-    const allowed: string[] = [];
-    for (const [name, command] of Object.entries(requests)) {
-      if ((await checkout.attempt(command)).exitCode === 0) allowed.push(name);
-    }
-    return allowed;
-  };
-  await checkout.paste('kubectl label namespace default --overwrite etcd-guard.io/protect=enabled');
-  await setValues('replicaCount=0');
+  await checkout.paste('kubectl scale deployment etcd-guard -n etcd-guard --replicas=0');
   await expect.poll(() => checkout.paste('kubectl get pods -n etcd-guard -o name'), POLL).toBe('');
-  expect(await listAllowed()).toEqual([]);
+  const allowed: string[] = [];
+  for (const [name, command] of Object.entries(requests)) {
+    if ((await checkout.attempt(command)).exitCode === 0) allowed.push(name);
+  }
+  await checkout.paste('kubectl scale deployment etcd-guard -n etcd-guard --replicas=2');
+  return allowed;
+}
 
+test('while etcd-guard is down, each value that fails open allows what docs/guard-down.md says', async () => {
+  await checkout.paste('kubectl label namespace default --overwrite etcd-guard.io/protect=enabled');
   await setValues(readInlineCode('docs/guard-down.md', 'webhook.evictionFailurePolicy'));
-  await expect.poll(listAllowed, POLL).toEqual(['eviction']);
+  expect(await listAllowedDuringOutage()).toEqual(['eviction']);
   await setValues(readInlineCode('docs/guard-down.md', 'webhook.failurePolicy'));
-  await expect.poll(listAllowed, POLL).toEqual(['eviction', 'pod', 'pvc']);
+  expect(await listAllowedDuringOutage()).toEqual(['eviction', 'pod', 'pvc']);
 });

@@ -29,6 +29,7 @@ test('the file of docs/etcdguard.md reaches an etcd cluster with client certific
     .replaceAll(/(etcd-\d): \S+/g, (_, pod: string) => `${pod}: ${etcd.member(pod).address}`);
   const guard = await startGuard({ program: inject('program'), guards, selfSigned: true });
   onTestFinished(() => guard.stop());
-  const readHealthy = async () => Object.values(await guard.readSamples('etcdguard_cluster_voters{'));
-  await expect.poll(readHealthy, { timeout: 60_000 }).toEqual([3]);
+  await expect
+    .poll(() => guard.readSamples('etcdguard_cluster_voters'), { timeout: 60_000 })
+    .toMatchObject({ 'etcdguard_cluster_voters{guard="etcd",health="healthy",namespace="default"}': 3 });
 });

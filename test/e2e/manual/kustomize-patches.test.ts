@@ -151,17 +151,17 @@ test('without the permission to create Secrets, the empty Secret is filled, also
   expect(await readCa()).not.toBe(first);
 });
 
-test("with their conditions, locks allow the garbage collector's deletions during an outage", async () => {
+test("with their conditions, locks allow the namespace controller's deletions during an outage", async () => {
   const name = readInlineCode('docs/locks.md', 'exclusive-locks-conditions');
   const components = ['exclusive-locks', name].map((component) => `../deploy/webhook/components/${component}`);
   await install(stringify({ resources: ['../deploy/webhook'], components }));
-  await checkout.paste(`kubectl create configmap owned
+  await checkout.paste(`kubectl create configmap settings
     kubectl label namespace default etcd-guard.io/lock=enabled`);
   await stopReplicas();
   const tryAs = (user: string) =>
-    checkout.show(`kubectl delete configmap owned --as=${user} --as-group=system:masters`);
+    checkout.show(`kubectl delete configmap settings --as=${user} --as-group=system:masters`);
   expect(await tryAs('kim')).toContain('failed calling webhook "locks.etcd-guard.io"');
-  expect(await tryAs('system:serviceaccount:kube-system:generic-garbage-collector')).toContain('"owned" deleted');
+  expect(await tryAs('system:serviceaccount:kube-system:namespace-controller')).toContain('"settings" deleted');
   await checkout.paste('kubectl label namespace default etcd-guard.io/lock-');
 });
 

@@ -45,6 +45,9 @@ function keepingNodes(repair: Scenario['run']): Scenario['run'] {
 async function loseQuorum(stage: Stage, terminal: RepairTerminal, survivor: string, loss: Loss) {
   await stage.etcd.moveLeaderTo(survivor);
   const others = MEMBERS.filter((member) => member !== survivor);
+  // The printed overrides must work although an earlier one has expired.
+  const expired = 'etcd-guard.io/break-glass-until=2020-01-01T00:00:00Z';
+  await kubectl('annotate', 'pods,pvc', '--all', '-n', stage.etcd.namespace, expired);
   const lost = await loseNodes(stage, others, loss);
   const listing = await terminal.follow('docs/repair.md:show');
   const [block = '', restore = '', ...more] = findPrintedBlocks(listing);
