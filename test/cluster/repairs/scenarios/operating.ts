@@ -96,7 +96,8 @@ async function recreateGuard({ etcd, terminal }: Site): Promise<void> {
   for (const command of [init, init.replace(' init', ` init ${etcd.name}`)]) {
     await etcd.patchGuard({ policy: { deletionProtection: false } });
     await retry('the EtcdGuard is deleted', () => etcd.kubectl('delete', 'etcdguard', etcd.name));
-    assert.match(await terminal.paste(command), /etcdguard\S+ created/);
+    // Auto-protect may have created the EtcdGuard again meanwhile.
+    assert.match(await terminal.paste(command), /^etcdguard\S+ (created|configured)$/m);
     await awaitGuarded(etcd);
   }
   await etcd.patchGuard({ policy: { deletionProtection: true } });
