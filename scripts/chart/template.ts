@@ -26,7 +26,7 @@ const CONDITIONS_BY_KIND: Readonly<Record<string, string>> = {
   ResourceQuota: '.Values.priorityClassName',
 };
 
-/** Conditions for fields that no overlay removes in all the versions that lack them. The keys have the form `KIND/NAME PATH`. */
+/** Replaces the overlay's condition for a field that newer versions lack too. The keys have the form `KIND/NAME PATH`. */
 const CONDITIONS_BY_FIELD: Readonly<Record<string, string>> = {
   // Helm 4 uses server-side apply, which rejects an unknown field.
   'PodDisruptionBudget/etcd-guard spec.unhealthyPodEvictionPolicy':

@@ -34,12 +34,16 @@ export function applyVariant(set: V1StatefulSetSpec, variant: Variant): void {
   for (const probe of variant.withoutProbes ?? []) delete etcd[probe];
   if (variant.stateByFlag) setStateByFlag(etcd);
   if (variant.secondVolume) addVolume(set, etcd, variant.secondVolume);
-  if (variant.configMap) mountConfigMap(pod, etcd, variant.configMap);
-  if (variant.sidecar) addSidecar(pod, etcd);
-  if (variant.scripted) startByScript(pod, etcd);
+  addToPod(pod, etcd, variant);
   Object.assign(etcd, variant.container);
   Object.assign(pod, variant.pod);
   Object.assign(set, variant.set);
+}
+
+function addToPod(pod: V1PodSpec, etcd: V1Container, variant: Variant): void {
+  if (variant.configMap) mountConfigMap(pod, etcd, variant.configMap);
+  if (variant.sidecar) addSidecar(pod, etcd);
+  if (variant.scripted) startByScript(pod, etcd);
 }
 
 /** Probes come sooner, a member that ignores SIGTERM is killed sooner, and all members fit on two CPUs. */

@@ -153,6 +153,11 @@ describe('everyday tasks', () => {
   });
 });
 
+function labelTemplate(value: string | null): Promise<unknown> {
+  const template = { metadata: { labels: { 'etcd-guard.io/protect': value } } };
+  return cluster.api.admin.patch('/apis/apps/v1/namespaces/default/statefulsets/etcd', { spec: { template } });
+}
+
 describe('lifting the protection', () => {
   test('the exemption applies to the listed user and group, and to nobody else', async () => {
     await checkout.write('exempt.yaml', readBlock('docs/lift-protection.md:exempt'));
@@ -179,14 +184,10 @@ describe('lifting the protection', () => {
   });
 
   test("the pod template's label removes it too", async () => {
-    const setLabel = (value: string | null) => {
-      const template = { metadata: { labels: { 'etcd-guard.io/protect': value } } };
-      return cluster.api.admin.patch('/apis/apps/v1/namespaces/default/statefulsets/etcd', { spec: { template } });
-    };
-    await setLabel('disabled');
+    await labelTemplate('disabled');
     await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
     await db.waitForRollout();
-    await setLabel(null);
+    await labelTemplate(null);
     await waitUntilProtected();
   });
 });

@@ -40,6 +40,7 @@ test('the chart is installed under a CPU quota, and with a CRD that is managed s
   const [limit] = /--set resources\S+/.exec(readBlock('docs/install/platforms.md:cpu-limit')) ?? [];
   await checkout.paste(`${readBlock('docs/tutorial.md:install').trim()} ${limit} --set crds.enabled=false`);
   await cluster.waitForProtection('denied');
+  expect(await checkout.paste('helm get manifest etcd-guard -n etcd-guard')).not.toContain('CustomResourceDefinition');
 });
 
 test('locks work once their CRD is applied too', async () => {

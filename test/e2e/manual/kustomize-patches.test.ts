@@ -31,6 +31,8 @@ afterAll(async () => {
 const read = (object: string, path: string) =>
   checkout.paste(`kubectl get ${object} -n etcd-guard -o 'jsonpath={${path}}'`);
 
+const readCa = () => read('secret/etcd-guard-tls', String.raw`.data.ca\.crt`);
+
 /** Returns the page's example, with these components where the page says to list them. */
 function addComponents(...names: readonly string[]): string {
   const lines = names.map((name) => `  - ../deploy/webhook/components/${name}\n`).join('');
@@ -50,6 +52,12 @@ async function protect(): Promise<void> {
 async function stopReplicas(): Promise<void> {
   await checkout.paste('kubectl scale deployment etcd-guard -n etcd-guard --replicas=0');
   await expect.poll(() => checkout.paste('kubectl get pods -n etcd-guard -o name'), POLL).toBe('');
+}
+
+/** Returns the failure policy of each webhook in the configuration that this kubectl command prints. */
+async function listPolicies(command: string): Promise<readonly string[]> {
+  const template = '{range .webhooks[*]}{.name}={.failurePolicy} {end}';
+  return (await checkout.paste(`${command} -o 'jsonpath=${template}'`)).split(' ').toSorted();
 }
 
 /** Returns an entry of `patches`. */
@@ -93,10 +101,6 @@ test("the patch for the failure policy gives the webhooks of the chart's value F
   await install(`${addComponents('auto-protect', 'restarts')}patches:\n${withRestarts}`);
   await cluster.waitForProtection('denied');
 
-  const listPolicies = async (command: string): Promise<readonly string[]> => {
-    const template = '{range .webhooks[*]}{.name}={.failurePolicy} {end}';
-    return (await checkout.paste(`${command} -o 'jsonpath=${template}'`)).split(' ').toSorted();
-  };
   const values = `autoProtect.enabled=true,restarts.enabled=true,${readInlineCode('docs/install/kustomize.md', 'autoProtect.failurePolicy')}`;
   const render = `helm template deploy/chart --kube-version 1.34.0 --set ${values} -s templates/validatingwebhookconfiguration.yaml`;
   expect(await listPolicies('kubectl get validatingwebhookconfiguration etcd-guard')).toEqual(
@@ -144,7 +148,6 @@ test('without the permission to create Secrets, the empty Secret is filled, also
   expect(await checkout.show(canCreate)).toBe('no');
   await protect();
 
-  const readCa = () => read('secret/etcd-guard-tls', String.raw`.data.ca\.crt`);
   const first = await readCa();
   await checkout.paste(readBlock('docs/certificates.md:replace-ca', { DIRECTORY: 'local' }));
   await cluster.waitForProtection('denied');

@@ -94,6 +94,9 @@ async function lock(...resources: readonly string[]): Promise<void> {
   await expect.poll(tryChange, POLL).toContain('denied by ExclusiveLock');
 }
 
+const patchLock = (spec: object) =>
+  cluster.api.admin.patch('/apis/etcd-guard.io/v1alpha1/namespaces/locked/exclusivelocks/red', { spec });
+
 describe('locks', () => {
   const names = { NAME: 'red', NAMESPACE: 'locked' };
 
@@ -123,14 +126,12 @@ describe('locks', () => {
   });
 
   test('only warn with enforcement Warn, and expire at their time', async () => {
-    const patch = (spec: object) =>
-      cluster.api.admin.patch('/apis/etcd-guard.io/v1alpha1/namespaces/locked/exclusivelocks/red', { spec });
     await lock('cronjobs.batch');
-    await patch({ enforcement: 'Warn' });
+    await patchLock({ enforcement: 'Warn' });
     await expect.poll(tryChange, POLL).toMatch(/^Warning: .*ExclusiveLock[^]*annotated/);
-    await patch({ enforcement: 'Deny', until: '2020-01-01T00:00:00Z' });
+    await patchLock({ enforcement: 'Deny', until: '2020-01-01T00:00:00Z' });
     await expect.poll(tryChange, POLL).toMatch(/^cronjob\S+ annotated/);
-    await patch({ until: '2100-01-01T00:00:00Z' });
+    await patchLock({ until: '2100-01-01T00:00:00Z' });
     await expect.poll(tryChange, POLL).toContain('denied by ExclusiveLock');
   });
 

@@ -109,7 +109,7 @@ async function recreateGuard({ etcd, terminal }: Site): Promise<void> {
 
 /** The runbook EtcdGuardNoLeader says that a login fails without a quorum. */
 async function logInWithoutQuorum({ etcd, terminal }: Site, options: readonly string[]): Promise<void> {
-  const [command = ''] = listRunbookCommands('EtcdGuardNoLeader.md').filter((line) => line.includes('etcdctl'));
+  const command = listRunbookCommands('EtcdGuardNoLeader.md').find((line) => line.includes('etcdctl')) ?? '';
   await etcd.patchGuard({ suspend: true });
   await retry('etcd is scaled down', () => etcd.kubectl('scale', 'statefulset/etcd', '--replicas=1'));
   await waitUntil('only etcd-0 is left', () => etcd.pods.size === 1);
