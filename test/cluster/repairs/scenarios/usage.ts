@@ -94,6 +94,13 @@ async function addMemberWithTls({ terminal }: Site, example: RepairedEtcd): Prom
   await addMember(example, page, 'etcd-3', 'https');
 }
 
+/** False while the pod only waits for its volume. */
+function isPlacedOrKeptApart(pod: V1Pod): boolean {
+  return (
+    getNode(pod) !== '' || (pod.status?.conditions ?? []).some(({ message }) => message?.includes('anti-affinity'))
+  );
+}
+
 async function combineVariants({ terminal }: Site, { cluster, path }: RepairedEtcd): Promise<void> {
   mkdirSync(join(terminal.directory, 'local/etcd'), { recursive: true });
   writeFileSync(join(terminal.directory, 'local/etcd/kustomization.yaml'), readBlock('deploy/etcd/README.md:combine'));
@@ -102,7 +109,7 @@ async function combineVariants({ terminal }: Site, { cluster, path }: RepairedEt
   // With fewer than five nodes, the other members stay Pending.
   const pods = await waitUntil('the scheduler has seen five pods', async () => {
     const listed = await cluster.list<V1Pod>(`${path}/pods`);
-    return listed.filter(({ status }) => status?.conditions?.length).length === 5 && listed;
+    return listed.filter(isPlacedOrKeptApart).length === 5 && listed;
   });
   const nodes = pods.map(getNode).filter(Boolean);
   assert.ok(nodes.length > 0 && new Set(nodes).size === nodes.length, `the members are on ${nodes.join(', ')}`);
