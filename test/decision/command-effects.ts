@@ -15,7 +15,7 @@ const READS = [
   /^etcdctl (?:alarm list|member list|endpoint )/,
   /^etcd-guard (?:status|explain|wait|init)\b/,
   /^busybox (?:find|cat|sha256sum) /,
-  /^node -e "fetch\(/,
+  /^node -e "http\.get\(/,
   /^helm (?:history|status|get)\b/,
 ];
 
@@ -33,7 +33,7 @@ const ANNOUNCED: readonly (readonly [command: RegExp, notice: RegExp])[] = [
   [/^kubectl delete exclusivelock /, /for everybody/],
   [/^kubectl label namespace /, /whole namespace|namespace has no other etcd cluster/],
   [/^kubectl apply -f -$/, /each etcd cluster in the namespace/],
-  [/^kubectl delete pdb /, /PDB for etcd's pods/],
+  [/^kubectl (?:delete|patch) pdb /, /PDB for etcd's pods/],
   [/^helm uninstall etcd-guard/, /protection of every etcd cluster/],
   [/^helm (?:uninstall|rollback) RELEASE/, /all objects of the release/],
 ];

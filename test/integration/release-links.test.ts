@@ -58,7 +58,7 @@ test('no file of a release names a page by its path', async () => {
 test('each link of a release leads to a file of the repository', async () => {
   const [, ...afterLinks] = (await readReleaseText()).split(`${SOURCE_URL}/`);
   const paths = afterLinks.map((text) => /^\w[\w./-]*\w/.exec(text)?.[0] ?? text.slice(0, 40));
-  expect(paths).toEqual(expect.arrayContaining(['docs/repair.md', 'deploy/webhook/components/secrets']));
+  expect(paths).toEqual(expect.arrayContaining(['docs/repair.md', 'deploy/webhook/components/injection']));
   expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
 });
 

@@ -35,17 +35,17 @@ test.each([
 });
 
 test.each([
-  ['voters=(a*,b)', /^TooFewVoters False\/TooFewVoters: .*two voters.* 3\b.*etcdctl member add[^(;]*$/],
-  ['voters=(a*)', /^TooFewVoters False\/TooFewVoters: .*only voter.* 3\b.*etcdctl member add[^(;]*$/],
+  ['voters=(a*,b)', /^TooFewVoters False\/TooFewVoters: .*two voters.* 3\b.*#add-a-member[^(;]*$/],
+  ['voters=(a*)', /^TooFewVoters False\/TooFewVoters: .*only voter.* 3\b.*#add-a-member[^(;]*$/],
   // Five voters that have become two: their pods are still there.
   [
     'voters=(a*,b) pods=(a,b,c,d,e) ids=(c:f,d:f,e:f)',
-    /^TooFewVoters False\/TooFewVoters: .*etcdctl member add.*\(c, d, e run no member\)$/,
+    /^TooFewVoters False\/TooFewVoters: .*#add-a-member.*\(c, d, e run no member\)$/,
   ],
   // What is worse comes first.
   [
     'voters=(a*,b) lag=(b:5000) learners=(d) pods=(a,b)',
-    /^NotAllVotersHealthy False\/TooFewVoters: .*etcdctl member add.*; learner d .*no pod$/,
+    /^NotAllVotersHealthy False\/TooFewVoters: .*#add-a-member.*; learner d .*no pod$/,
   ],
 ])('a cluster of %s has too few voters, and is advised to add members', (text, said) => {
   expect(getResilience(text)).toMatch(said);

@@ -1037,7 +1037,7 @@ describe('when the API server fails', () => {
     api.put(guardObject({ spec: { members: { tls: { secretName: 'tls' } } } }));
     failCalls('secrets', 'get', forbidden);
     expect(await getRefusal(eviction('etcd-1'))).toMatch(
-      /^deny Unverifiable: .*Secret default\/tls \(spec\.members\.tls\) can't be read: no permission "get" on it \(deploy/,
+      /^deny Unverifiable: .*Secret default\/tls \(spec\.members\.tls\) can't be read: no permission "get" on it \(docs/,
     );
   });
 
