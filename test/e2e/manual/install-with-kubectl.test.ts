@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, inject, t
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
+import { addComponents } from '../../harness/docs/kustomization.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { GUARD_PATH } from '../../harness/installations/settings.ts';
 import { UnprotectedCluster, type Protection } from '../../harness/installations/unprotected-cluster.ts';
@@ -51,12 +52,6 @@ async function expectRunning(image: string, protection: Protection): Promise<voi
 
 const readNodeSelector = async () => (await cluster.readPodSpec())['nodeSelector'];
 const protect = (checkout: Checkout) => checkout.paste(readBlock('docs/installation.md:apply-guard', { NS }));
-
-/** Returns the example of docs/install/kustomize.md, with more components in the order that the page asks for. */
-function addComponents(...components: readonly string[]): string {
-  const lines = components.map((component) => `  - ../${component}\n`).join('');
-  return readBlock('docs/install/kustomize.md:kustomization').replace(/^.*etcd-only$/m, `${lines}$&`);
-}
 
 /** Edits the component as docs/installation.md says for a registry without a password. */
 function setRegistry(checkout: Checkout): Promise<void> {

@@ -4,12 +4,14 @@ import { parse, stringify } from 'yaml';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
+import { addComponents } from '../../harness/docs/kustomization.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { readSettings } from '../../harness/installations/settings.ts';
 import { UnprotectedCluster } from '../../harness/installations/unprotected-cluster.ts';
 import { findHelmBinary } from '../../harness/programs/helm.ts';
 
 const POLL = { timeout: 90_000, interval: 1_000 };
+const COMPONENTS = 'deploy/webhook/components';
 const KUSTOMIZATION = readBlock('docs/install/kustomize.md:kustomization');
 
 let cluster: UnprotectedCluster;
@@ -32,12 +34,6 @@ const read = (object: string, path: string) =>
   checkout.paste(`kubectl get ${object} -n etcd-guard -o 'jsonpath={${path}}'`);
 
 const readCa = () => read('secret/etcd-guard-tls', String.raw`.data.ca\.crt`);
-
-/** Returns the page's example, with these components where the page says to list them. */
-function addComponents(...names: readonly string[]): string {
-  const lines = names.map((name) => `  - ../deploy/webhook/components/${name}\n`).join('');
-  return KUSTOMIZATION.replace(/^.*etcd-only$/m, `${lines}$&`);
-}
 
 async function install(kustomization: string): Promise<void> {
   await checkout.write('local/kustomization.yaml', kustomization);
@@ -98,7 +94,8 @@ test("the patch for the failure policy gives the webhooks of the chart's value F
   const restarts = readInlineCode('docs/install/kustomize.md', 'restarts.auto');
   const patch = readBlock('docs/install/kustomize.md:patch-failure-policy');
   const withRestarts = patch.replace(/^(.*)pods\.auto\.etcd-guard\.io(.*\n)/m, `$&$1${restarts}$2`);
-  await install(`${addComponents('auto-protect', 'restarts')}patches:\n${withRestarts}`);
+  const components = addComponents(`${COMPONENTS}/auto-protect`, `${COMPONENTS}/restarts`);
+  await install(`${components}patches:\n${withRestarts}`);
   await cluster.waitForProtection('denied');
 
   const values = `autoProtect.enabled=true,restarts.enabled=true,${readInlineCode('docs/install/kustomize.md', 'autoProtect.failurePolicy')}`;
@@ -109,7 +106,7 @@ test("the patch for the failure policy gives the webhooks of the chart's value F
 });
 
 test('with another namespaceSelector and the same change to isSelected, the webhook decides about PVCs', async () => {
-  const components = addComponents('auto-protect', 'auto-protect-deletion-protection');
+  const components = addComponents(`${COMPONENTS}/auto-protect`, `${COMPONENTS}/auto-protect-deletion-protection`);
   await install(components);
   const path = '.spec.variables[*].name';
   const index = (await read('validatingadmissionpolicy/deletion-protection.etcd-guard.io', path))
@@ -156,7 +153,7 @@ test('without the permission to create Secrets, the empty Secret is filled, also
 
 test("with their conditions, locks allow the namespace controller's deletions during an outage", async () => {
   const name = readInlineCode('docs/locks.md', 'exclusive-locks-conditions');
-  const components = ['exclusive-locks', name].map((component) => `../deploy/webhook/components/${component}`);
+  const components = ['exclusive-locks', name].map((component) => `../${COMPONENTS}/${component}`);
   await install(stringify({ resources: ['../deploy/webhook'], components }));
   await checkout.paste(`kubectl create configmap settings
     kubectl label namespace default etcd-guard.io/lock=enabled`);
