@@ -13,6 +13,7 @@ import {
   buildUnknownCondition,
   type ConditionState,
 } from '../kubernetes/api/metav1.ts';
+import { describeChartUpgrade } from '../text/chart-value.ts';
 import type { Placement } from './placement.ts';
 import type { CachedGuard } from './watched-guards.ts';
 
@@ -74,7 +75,7 @@ function withMissedNames(
     return others.length === 0 ? [] : [`${action} ${formatNames(others)}`];
   });
   if (missed.length === 0) return accepted;
-  const message = `${accepted.message}; but while etcd-guard is late or down, nothing stops a request to ${missed.join(' or to ')}, since "etcd" is not in these names: set autoProtect.failurePolicy=Fail to deny those, too`;
+  const message = `${accepted.message}; but while etcd-guard is late or down, nothing stops a request to ${missed.join(' or to ')}, since "etcd" is not in these names: ${describeChartUpgrade('autoProtect.failurePolicy=Fail')} to deny those, too`;
   return accepted.reason === 'Accepted' ? buildTrueCondition('NoEtcdInName', message) : { ...accepted, message };
 }
 

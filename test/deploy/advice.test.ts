@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { GUARD_CONDITION_REASONS, LOCK_CONDITION_REASONS } from '../../src/cli/explain/condition-reasons.ts';
 import { INIT } from '../../src/cli/options/init.ts';
 import { readPage } from '../harness/docs/pages.ts';
 
@@ -14,4 +15,13 @@ test.each([
 test("the chart's notes keep the other values wherever they set one", () => {
   const lines = readPage('deploy/chart/templates/NOTES.txt').match(/.*--set .*/g);
   expect(lines?.filter((line) => !line.includes('--reset-then-reuse-values'))).toEqual([]);
+});
+
+test("the advice for a condition's reason keeps the other values wherever it sets one", () => {
+  const steps = [GUARD_CONDITION_REASONS, LOCK_CONDITION_REASONS]
+    .flatMap((reasons) => Object.values(reasons))
+    .flatMap(([_outcome, _meaning, ...next]) => next)
+    .filter((step) => /\b(autoProtect|injection|exclusiveLocks)\.\w/.test(step));
+  expect(steps).not.toEqual([]);
+  expect(steps.filter((step) => !step.includes('--reset-then-reuse-values'))).toEqual([]);
 });

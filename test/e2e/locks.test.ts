@@ -624,7 +624,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         expect(exitCode).toBe(0);
         if (stderr === '') await api.admin.delete(`${OURS}/namespaces/default/exclusivelocks/red`);
         return stderr.includes(
-          'Warning: the lock has no effect: install the component exclusive-locks (exclusiveLocks.enabled=true with the chart)',
+          "Warning: the lock has no effect: install the component exclusive-locks (upgrade etcd-guard's Helm release with --reset-then-reuse-values --set exclusiveLocks.enabled=true)",
         );
       });
       await waitForReason('exclusivelocks/red', 'WebhookNotRegistered');
@@ -643,7 +643,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await api.apply(pod('default', 'web', { labels }));
       const applied = await api.kubectlWith(JSON.stringify(guard), 'create', '--filename=-');
       expect(applied.stderr).toContain(
-        'Warning: spec.inject has no effect: install the component injection (injection.enabled=true with the chart)',
+        "Warning: spec.inject has no effect: install the component injection (upgrade etcd-guard's Helm release with --reset-then-reuse-values --set injection.enabled=true)",
       );
       await waitForReason('etcdguards/web', 'InjectionNotInstalled');
     });

@@ -1,6 +1,7 @@
 import type { DenialReason } from '../../decision/denial-reasons.ts';
 import { formatGuardCommand, formatRetryCommand } from '../../decision/messages/guard-command.ts';
 import { ADD_MEMBER_LINK, formatRepairLink } from '../../decision/messages/repair-page.ts';
+import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { Explanations } from './explanations.ts';
 import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
@@ -210,7 +211,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   InjectionNotInstalled: [
     'nothing is injected into new pods',
     'The EtcdGuard has spec.inject, but the component injection is not installed. Protection does not depend on it.',
-    "Set injection.enabled=true in the chart's values, or add the component deploy/webhook/components/injection to your kustomization. Then restart the pods: `kubectl rollout restart statefulset NAME -n NS`.",
+    `Either ${describeChartUpgrade('injection.enabled=true')} or add the component deploy/webhook/components/injection to your kustomization. Then restart the pods: \`kubectl rollout restart statefulset NAME -n NS\`.`,
   ],
   DataNotPersistent: [
     'deletions are checked as usual',
@@ -253,7 +254,7 @@ const OTHER_REASONS: Explanations = {
   NoEtcdInName: [
     'accepted',
     'With autoProtect.failurePolicy=FailForEtcd, evictions and PVC deletions are denied during an outage or timeout of etcd-guard only if the name of the pod or PVC contains "etcd". The message lists the pods and PVCs that would be allowed without a check. While etcd-guard responds, they are protected like any other.',
-    'Set autoProtect.failurePolicy=Fail, which denies all evictions and PVC deletions in these namespaces while etcd-guard is down.',
+    `You can ${describeChartUpgrade('autoProtect.failurePolicy=Fail')} to deny all evictions and PVC deletions in these namespaces while etcd-guard is down.`,
     'Or give this etcd cluster a PodDisruptionBudget, which protects its quorum during drains.',
   ],
   Accepted: [
@@ -386,12 +387,12 @@ export const LOCK_CONDITION_REASONS: Explanations = {
   ResourceNotAsked: [
     'some of its resources are not locked',
     'The webhook for locks does not cover every resource that the lock names.',
-    "List the resource in the chart's value exclusiveLocks.resources, or in a patch of your kustomization (docs/locks.md#more-kinds). Or remove it from spec.resources.",
+    "List the resource in the chart's value exclusiveLocks.resources (upgrade with --reset-then-reuse-values), or in a patch of your kustomization (docs/locks.md#more-kinds). Or remove it from spec.resources.",
   ],
   WebhookNotRegistered: [
     'no lock has an effect',
     'There is no webhook configuration for locks: their component is not installed.',
-    "Set exclusiveLocks.enabled=true in the chart's values, or add the component deploy/webhook/components/exclusive-locks to your kustomization.",
+    `Either ${describeChartUpgrade('exclusiveLocks.enabled=true')} or add the component deploy/webhook/components/exclusive-locks to your kustomization.`,
   ],
   Warns: [
     'changes by others are allowed with a warning',

@@ -5,7 +5,7 @@ import { getAdvice } from '../advice.ts';
 test('warns about spec.inject unless the injection component is installed', async () => {
   const object = { kind: 'EtcdGuard', spec: { inject: { readinessGate: true } } };
   expect(await getAdvice(object, serveKubernetes)).toEqual([
-    'spec.inject has no effect: install the component injection (injection.enabled=true with the chart)',
+    "spec.inject has no effect: install the component injection (upgrade etcd-guard's Helm release with --reset-then-reuse-values --set injection.enabled=true)",
   ]);
   expect(await getAdvice(object, serveKubernetes, '--injection')).toBeUndefined();
 });
