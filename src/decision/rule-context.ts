@@ -112,6 +112,16 @@ export function isBelowExpectedQuorum(context: RuleContext): boolean {
   return hasTooFewVoters(context) && context.remainingHealthyVoters.length >= (context.view?.quorum ?? 0);
 }
 
+/**
+ * True if the target's member may vote, although its pod's status says that it is down. The kubelet reports neither a
+ * start nor an IP while a postStart hook runs, so only the leader that another member names can show that vote.
+ */
+export function mayVoteWithoutAddress({ situation: { target, pods, answers } }: RuleContext): boolean {
+  if (target.downCause !== 'ContainersEnded' || target.finished) return false;
+  if (pods.some(({ name, address }) => name === target.name && address !== null)) return false;
+  return [...(answers?.values() ?? [])].some((answer) => answer.kind === 'status' && answer.leader !== null);
+}
+
 /** True if the target's data is on a persistent volume, but the volume's claim will or might be deleted too. */
 export function losesVolume({ situation: { target } }: Pick<RuleContext, 'situation'>): boolean {
   return target.data.kind !== 'retained' && target.data.viaClaimDeletion === true;

@@ -443,8 +443,15 @@ function judgeKnownDown(o: ObservedSituation, id: Reading): Core | null {
   const lasting = o.s.target.keepsMounts ? ['retained', 'unknown'] : ['retained'];
   const kept = lasting.includes(data.kind) || (o.leader !== null && members.length >= quorum && !isLastCopy(o, id));
   const evidence = o.guard.membersRunOnNodes ? ['NodeOutOfService'] : ['NodeOutOfService', 'ContainersEnded'];
-  const mayGo = [isTargetSilent(o), kept, !isVolumeLost(o.s)].every(Boolean) || isLeftByPause(o);
+  const isDoubted = isStatusDoubted(o) && [null, id].includes(o.leader);
+  const mayGo = [isTargetSilent(o), !isDoubted, kept, !isVolumeLost(o.s)].every(Boolean) || isLeftByPause(o);
   return evidence.includes(downCause ?? '') && mayGo ? allow(o.s, 'KnownDown', id, 'ifPossible') : null;
+}
+
+/** Clause "A pod without an address". */
+function isStatusDoubted({ s, heard }: ObservedSituation): boolean {
+  if (s.target.downCause !== 'ContainersEnded' || s.target.finished || getTargetPod(s).address) return false;
+  return heard.some(({ status }) => status.leader !== null);
 }
 
 /** Clause "A pod that has never started", with a line for each row of its table. */
@@ -454,6 +461,7 @@ function judgeNeverStarted(o: ObservedSituation, id: Reading): Core | null {
     hasNothingEverRun,
     downCause === 'ContainersEnded',
     isTargetSilent(o),
+    !isStatusDoubted(o),
     !getTargetPod(o.s).dataRecord,
     usesOnlyEmptyDirs && data.kind === 'lost' && !isVolumeLost(o.s),
     !o.guard.membersRunOnNodes,

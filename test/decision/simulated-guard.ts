@@ -46,6 +46,8 @@ export interface Design {
   readonly records: boolean;
   /** A pod that has never started is reserved like any other. */
   readonly reservesUnstarted: boolean;
+  /** The guard tells a pod without an address from one that it has asked in vain. */
+  readonly addresses: boolean;
 }
 
 export const FULL_DESIGN: Design = {
@@ -58,6 +60,7 @@ export const FULL_DESIGN: Design = {
   data: true,
   records: true,
   reservesUnstarted: true,
+  addresses: true,
 };
 
 /** Adverse conditions of a run. */
@@ -72,6 +75,8 @@ export interface Surroundings {
   readonly onEmptyDirs?: true;
   /** A pod's status shows whether it has ever started. Now and then all members crash, and a kubelet forgets a start. */
   readonly showsStarts?: true;
+  /** The status of a new pod stays as it is, without an address, for long after its member has started. */
+  readonly lateStatuses?: true;
   /** Members keep their data on hostPaths. */
   readonly onHostPaths?: true;
   /** Guards see the mounts of a pod, but not its data directory. Each pod also mounts a PVC. */
@@ -131,6 +136,8 @@ export interface SharedState {
   readonly containersDown: Set<string>;
   /** Uids of the pods whose status shows that nothing has ever run in them. */
   readonly shownUnstarted: Set<string | null>;
+  /** Uids of the pods whose status has no address yet. */
+  readonly unreported: Set<string | null>;
   /** Uids of the pods on lost nodes. */
   readonly onLostNodes: Set<string | null>;
   /** Called before a guard, which began to ask etcd at that moment, asks for a move of leadership. */
@@ -283,6 +290,7 @@ export class SimulatedGuard {
     const { cluster, surroundings } = this.#shared;
     const risk = { dataAtRisk: 'on its PVC, whose owner is deleted', isKeptFromCollector: true } as const;
     const pods = cluster.podFacts().map((pod) => (surroundings.deletedOwner ? { ...pod, ...risk } : pod));
+    if (surroundings.lateStatuses) return pods.map((pod) => this.#withLateStatus(pod));
     if (surroundings.showsStarts) return pods.map((pod) => this.#withRecord(pod));
     if (surroundings.slowProbes)
       return pods.map((pod) => ({
@@ -294,6 +302,12 @@ export class SimulatedGuard {
     return pods.map((pod) =>
       isShownReady(cluster.getMember(pod.name), this.#shared) ? { ...pod, ready: true } : { ...pod, unready: true },
     );
+  }
+
+  #withLateStatus(pod: PodFacts): PodFacts {
+    const { cluster, design, unreported } = this.#shared;
+    if (!unreported.has(cluster.getMember(pod.name).uid)) return this.#withRecord(pod);
+    return design.addresses ? { ...pod, address: null } : pod;
   }
 
   #withRecord(pod: PodFacts): PodFacts {
@@ -389,19 +403,25 @@ export class SimulatedGuard {
 
   *#askMembers(): Generator<void, ReadonlyMap<string, Answer>> {
     this.#askedAt = this.#shared.cluster.moment;
-    const { cluster, random, cutOff, surroundings } = this.#shared;
+    const { cluster, random, surroundings } = this.#shared;
     const answers = new Map(this.#timedOut);
     for (const member of random.shuffle(cluster.members)) {
       if (answers.has(member.pod)) continue;
       yield* this.#pause();
-      const cut = cutOff[this.#ask.guard]?.has(member.index) === true || member.uid === null;
-      const answer: Answer = cut ? { kind: 'silent', cause: { kind: 'NoRoute' } } : cluster.status(member);
+      const answer: Answer = this.#isOutOfReach(member)
+        ? { kind: 'silent', cause: { kind: 'NoRoute' } }
+        : cluster.status(member);
       answers.set(member.pod, answer);
       if (surroundings.hangingMembers && answer.kind === 'silent') this.#timedOut.set(member.pod, answer);
     }
     if (surroundings.secondCluster && random.oneIn(2)) answers.set(STRAY_POD.name, STRAY_ANSWER);
     this.#seenAt = this.#askedAt;
     return answers;
+  }
+
+  #isOutOfReach({ index, uid }: Member): boolean {
+    const { cutOff, unreported } = this.#shared;
+    return cutOff[this.#ask.guard]?.has(index) === true || uid === null || unreported.has(uid);
   }
 
   *#askForProof(pods: readonly string[]): Generator<void, ReadonlyMap<string, ProofAnswer>> {

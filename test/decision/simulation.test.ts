@@ -226,6 +226,22 @@ describe('a pod that has never started', () => {
   );
 });
 
+describe.each([
+  ['on an emptyDir', { onEmptyDirs: true }],
+  ['on a PVC', {}],
+] as const)('a member %s that votes before its pod has an address', (_, volume) => {
+  const surroundings = { ...DEFAULT_SURROUNDINGS, ...volume, showsStarts: true, lateStatuses: true } as const;
+
+  test('is kept while the quorum needs it', () => {
+    expect(findViolation(FULL_DESIGN, RUNS / 3, surroundings)).toBeNull();
+  }, 600_000);
+
+  test('is deleted if it counts as asked in vain', () => {
+    const violation = findViolation({ ...FULL_DESIGN, addresses: false }, 1_000, surroundings);
+    expect(violation?.how).toContain('the quorum needs its vote');
+  }, 600_000);
+});
+
 /** An entry stands for 120 s, and its own pod may be let go under it for the first 60 of them. */
 describe('clock skew shortens the time that a deletion may take', () => {
   test('with a skew of 30 s, a deletion within 30 s is safe', () => {

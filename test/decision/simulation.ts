@@ -54,6 +54,8 @@ export class BrokenError extends Error {
  *   lost node; or
  * - a pod leaves a lost node, though all through the review another member has followed a leader, and has been
  *   within reach; or
+ * - a pod without an address goes as down, though all through the review the quorum has needed its member, and another
+ *   member has followed a leader and has been within reach; or
  * - leadership is handed to a member whose disk has stalled since before the guard began to ask; or
  * - a member goes unchecked, though its StatefulSet has had replicas ever since it was asked for.
  */
@@ -118,6 +120,7 @@ class Simulation {
       cutOff: [new Set(cutOff), new Set(cutOff)],
       containersDown: new Set(),
       shownUnstarted: new Set(),
+      unreported: new Set(),
       onLostNodes: new Set(),
       onMove: (to, askedAt) => this.#checkSuccessor(to, askedAt),
       record: (text) => this.#record(text),
@@ -132,6 +135,7 @@ class Simulation {
       for (const pod of this.#shared.containersDown) this.#everDown.add(this.#cluster.getMember(pod).uid);
       if (this.#shared.surroundings.collector) this.#dropWitnesses();
       if (this.#shared.surroundings.lostNodes) this.#dropWitnessesOfLeader();
+      if (this.#shared.surroundings.lateStatuses) this.#dropWitnessesOfVote();
     }
     const reasons = this.#reasons;
     const permits = [...reasons.values()].reduce((sum, times) => sum + times, 0);
@@ -157,6 +161,16 @@ class Simulation {
       running.witnesses = running.witnesses.filter(
         (member) => member.uid !== null && this.#cluster.isServing(member) && isInReach(member),
       );
+    }
+  }
+
+  /** Keeps the members whose leader shows that the pod's member votes. */
+  #dropWitnessesOfVote(): void {
+    this.#dropWitnessesOfLeader();
+    const active = this.#cluster.members.filter(isActive);
+    for (const running of this.#running) {
+      const isNeeded = active.length === this.#cluster.quorum && active.some(({ uid }) => uid === running.ask.uid);
+      running.witnesses = running.witnesses.filter(({ uid }) => isNeeded && !this.#shared.unreported.has(uid));
     }
   }
 
@@ -235,8 +249,14 @@ class Simulation {
     if (reason === 'Spared' || reason === 'NothingToLose') this.#checkQuorum(permit);
     if (this.#shared.surroundings.shutdown === 'Allow') this.#checkShutdown(permit);
     if (reason !== 'KnownDown') return;
+    if (this.#shared.surroundings.lateStatuses) return this.#checkLateStatus(permit, hasStopped);
     this.#checkData(permit, hasStopped);
     this.#checkLostNode(permit, hasStopped);
+  }
+
+  /** A start that no other member shows is the risk that docs/dev/decision.md names. */
+  #checkLateStatus({ ask }: Permit, hasNoWitness: boolean): void {
+    if (!hasNoWitness) this.#fail(`${ask.pod} may go as down, though the quorum needs its vote`);
   }
 
   #checkLostNode({ ask, isRepeat }: Permit, hasStopped: boolean): void {
@@ -334,6 +354,8 @@ class Simulation {
   #checkLeader({ ask, reason, seenAt }: Permit, member: Member): void {
     // It may have led on behind a partition; `#checkLostNode` has made sure that nobody could tell.
     if (reason === 'KnownDown' && this.#shared.onLostNodes.has(ask.uid)) return;
+    // The same goes for a pod without an address, and `#checkLateStatus`.
+    if (reason === 'KnownDown' && this.#shared.surroundings.lateStatuses) return;
     // With quorum: Warn an only voter goes although it leads, and fewer than a quorum may give the proof.
     if (this.#cluster.findLeader() !== member || this.#shared.surroundings.acceptsDowntime) return;
     const election = this.#cluster.elections.get(member.term);
@@ -377,6 +399,7 @@ class Simulation {
       this.#shared.containersDown.add(member.pod);
       this.#firstRunMs.set(member.uid, Infinity);
       if (this.#shared.surroundings.showsStarts) this.#shared.shownUnstarted.add(member.uid);
+      if (this.#shared.surroundings.lateStatuses) this.#shared.unreported.add(member.uid);
       this.#record(`${member.pod} is made anew`);
     } else {
       this.#restart(member);
@@ -389,11 +412,18 @@ class Simulation {
     if (member.empty && this.#cluster.findLeader() === null) return;
     member.empty = false;
     member.up = true;
-    this.#shared.containersDown.delete(member.pod);
-    this.#shared.shownUnstarted.delete(member.uid);
+    if (!this.#shared.unreported.has(member.uid)) this.#report(member);
     if (this.#firstRunMs.get(member.uid) === Infinity) this.#firstRunMs.set(member.uid, this.#shared.nowMs);
     this.#taken.delete(member.index);
     this.#record(`${member.pod} runs`);
+  }
+
+  /** The kubelet brings the pod's status up to date. */
+  #report({ pod, uid, up }: Member): void {
+    this.#shared.unreported.delete(uid);
+    if (!up) return;
+    this.#shared.containersDown.delete(pod);
+    this.#shared.shownUnstarted.delete(uid);
   }
 
   #injectFault(): void {
@@ -420,7 +450,8 @@ class Simulation {
   }
 
   #listNodeFaults(member: Member): readonly (() => void)[] {
-    const { lostNodes, stalledDisks, showsStarts } = this.#shared.surroundings;
+    const { lostNodes, stalledDisks, showsStarts, lateStatuses } = this.#shared.surroundings;
+    if (lateStatuses) return [() => this.#report(member), () => this.#crash(member)];
     if (showsStarts) return [() => this.#crashAll(), () => this.#forgetStart(member)];
     const stall = () => (member.stalledSince ??= this.#cluster.moment);
     if (stalledDisks) return [stall, stall, stall];

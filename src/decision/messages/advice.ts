@@ -4,6 +4,7 @@ import {
   hasTooFewVoters,
   isBelowExpectedQuorum,
   losesVolume,
+  mayVoteWithoutAddress,
   countRequiredVoters,
   type MessageContext,
 } from '../rule-context.ts';
@@ -201,10 +202,15 @@ export function describeRemainingAndRequiredVoters(context: MessageContext): str
 }
 
 /**
- * Returns a sentence about possible data loss if the pod is down or its claim would be deleted too;
- * otherwise an empty string.
+ * Says what the deletion would risk if the pod seems to be down or its claim would be deleted too. Returns an empty
+ * string for any other pod.
  */
 export function describeDataAtRisk(context: MessageContext): string {
+  if (!mayVoteWithoutAddress(context) || losesVolume(context)) return describeFateOfData(context);
+  return `${context.situation.target.name} has no IP yet, but its member may already vote, as it can while a postStart hook runs.`;
+}
+
+function describeFateOfData(context: MessageContext): string {
   const { downCause, data } = context.situation.target;
   const isDown = downCause !== null && context.answer?.kind === 'silent';
   if (data.kind === 'retained' || !(isDown || losesVolume(context))) return '';

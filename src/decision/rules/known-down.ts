@@ -1,4 +1,11 @@
-import { findLastCopyRisk, hasTooFewVoters, losesVolume, type RuleContext } from '../rule-context.ts';
+import {
+  findLastCopyRisk,
+  hasTooFewVoters,
+  isConfirmedLeader,
+  losesVolume,
+  mayVoteWithoutAddress,
+  type RuleContext,
+} from '../rule-context.ts';
 import { buildStallCheck, findReasonToStay, isSilentOnLostNode } from '../lost-node.ts';
 import { isGarbageCollectionAllowed } from '../operator.ts';
 import type { DownCause } from '../situation.ts';
@@ -10,13 +17,21 @@ export const rule: Rule = {
   id: 'known-down',
   reason: 'KnownDown',
   description:
-    'its container is down on a Ready node, or its node is out of service, and its member is unreachable; its data outlives it (in an unknown place: all its writable mounts do), or a quorum of healthy voters is left',
+    'its container is down on a Ready node, or its node is out of service, and its member is unreachable; its data outlives it (in an unknown place: all its writable mounts do), or a quorum of healthy voters is left; without an address, no member names a leader, or another is confirmed',
   // If the pod's claim is deleted too, data may be lost, because the other members may lag behind this member. That
   // case is left to later rules, which require a proof.
   applies: (context) =>
-    isKnownDown(context) && !losesVolume(context) && evaluateAfterQuery(context, isSilentAndDataIsSafe),
+    isKnownDown(context) &&
+    !losesVolume(context) &&
+    !mayBeNeeded(context) &&
+    evaluateAfterQuery(context, isSilentAndDataIsSafe),
   outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),
 };
+
+/** True if the member may be running, and the others don't show that etcd has a quorum and a leader without it. */
+function mayBeNeeded(context: RuleContext): boolean {
+  return mayVoteWithoutAddress(context) && (context.view?.leader.kind !== 'confirmed' || isConfirmedLeader(context));
+}
 
 /**
  * Allows the deletion of a pod that has no data, because nothing has ever run in it. The pod may start before it is
@@ -26,7 +41,7 @@ export const neverStartedRule: Rule = {
   id: 'never-started',
   reason: 'KnownDown',
   description:
-    'nothing has ever run in it, its Node is Ready, its data would be on an emptyDir or in its container, its volume has no record, and its member is unreachable',
+    'nothing has ever run in it, its Node is Ready, its data would be on an emptyDir or in its container, its volume has no record, and its member is unreachable; without an address, no member names a leader',
   applies: (context) => hasNoData(context) && evaluateAfterQuery(context, ({ answer }) => answer.kind === 'silent'),
   outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),
 };
@@ -36,7 +51,7 @@ function hasNoData(context: RuleContext): boolean {
   return [
     // This cause implies a Ready node, without which the pod's status may be stale.
     target.downCause === 'ContainersEnded' && isKnownDown(context),
-    target.hasNothingEverRun === true,
+    target.hasNothingEverRun === true && !mayVoteWithoutAddress(context),
     target.data.kind === 'lost' && target.usesOnlyEmptyDirs === true && !losesVolume(context),
     // A record shows that etcd has answered from this pod, even if the kubelet has forgotten that.
     pods.find(({ name }) => name === target.name)?.dataRecord === undefined,
