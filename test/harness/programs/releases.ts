@@ -24,7 +24,9 @@ export const RELEASES = {
   '0.7.0': '90421b8d1701d5ae42623cafc2767cb81fc63ebd',
   /** The last whose deletions don't queue. */
   '0.7.1': '2c1f1f747b979fe4e5fc3e6b4598234cadbc312b',
+  /** The last whose printed overrides don't expire. */
+  '0.7.2': 'cd78abe95152e43d8ac8dfbeb932f28ea84ff7a0',
 } as const;
 
 /** Each change is tested against this release. Only the nightly tier may use older releases. */
-export const LATEST_RELEASE = RELEASES['0.7.1'];
+export const LATEST_RELEASE = RELEASES['0.7.2'];
