@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { stringify } from 'yaml';
 import { z } from 'zod';
+import { formatBreakGlassArguments, SHELL_EXPIRY } from '../../src/decision/rules/break-glass.ts';
 import { webhookConfiguration } from '../../test/harness/guard/admission-webhook.ts';
 import { bindClaim, getClaimName, CLAIMS } from '../../test/harness/kubernetes/claims.ts';
 import type { EtcdCluster } from '../../test/harness/etcd/etcd-cluster.ts';
@@ -189,7 +190,7 @@ export class KubernetesStage implements Stage {
   listSuggestions({ leader, followers: [first, second] }: Pods): readonly Suggestion[] {
     const both = `kubectl delete pod ${first} & kubectl delete pod ${second} & wait`;
     const node = getNode(leader);
-    const glass = `kubectl annotate --overwrite pod ${second} etcd-guard.io/break-glass="to try it"`;
+    const glass = `kubectl annotate pod ${second} ${formatBreakGlassArguments(SHELL_EXPIRY, 'to try it')}`;
     return [
       { line: 'kubectl get etcdguards,pods', shows: 'the leader and the pods' },
       {

@@ -75,13 +75,19 @@ export function wrap(text: string, width: number): readonly string[] {
   return splitLines(text, width, findLineBreak);
 }
 
-/** Like `wrap`, but a URL stays whole even if it is too wide, so that it can be followed. */
+/** Like `wrap`, but a URL or a command in backticks stays whole even if it is too wide. Half a command can do harm. */
 export function wrapParagraph(text: string, width: number): readonly string[] {
   return splitLines(text, width, (rest, maxWidth) => {
-    const [url = ''] = /^\S*https?:\/\/\S+/.exec(rest) ?? [];
-    return Math.max(url.length, findLineBreak(rest, maxWidth));
+    const breakIndex = findLineBreak(rest, maxWidth);
+    const whole = [...rest.matchAll(UNBREAKABLE)].find(
+      ({ 0: match, index }) => index < breakIndex && breakIndex < index + match.length,
+    );
+    if (whole === undefined) return breakIndex;
+    return whole.index > 0 ? whole.index : whole[0].length;
   });
 }
+
+const UNBREAKABLE = /(?<!\S)[^\s`]*(?:`[^`]+`|https?:\/\/)\S*/g;
 
 function splitLines(text: string, width: number, findBreak: typeof findLineBreak): readonly string[] {
   const lines: string[] = [];

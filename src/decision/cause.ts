@@ -63,6 +63,7 @@ type ErrorCause =
         | 'TlsAlert'
         | 'TlsError'
         | 'LoginRejected'
+        | 'Unimplemented'
         | 'Other';
       readonly text: string;
     }

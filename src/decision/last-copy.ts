@@ -1,7 +1,7 @@
 import type { Advice } from '../text/denial.ts';
 import { isLeader, type ViewForRules } from './cluster-view.ts';
 import type { AnswerForRules, DataRecord, SituationForRules, Guard, StatusForRules } from './situation.ts';
-import { formatSuspendCommand } from './messages/guard-command.ts';
+import { buildSuspendWithWarning } from './messages/guard-command.ts';
 import { formatRepairLink } from './messages/repair-page.ts';
 
 /** A volume that is about to be deleted. */
@@ -95,10 +95,10 @@ function buildNewerDataAdvice(guard: Guard, isProtected = false): readonly Advic
   if (isProtected) return [restore];
   return [
     restore,
-    [
+    buildSuspendWithWarning(
       'if you restored etcd or created it anew on purpose, suspend its EtcdGuard, retry, then resume it',
-      formatSuspendCommand(guard),
-    ],
+      guard,
+    ),
   ];
 }
 

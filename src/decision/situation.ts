@@ -257,6 +257,8 @@ export interface PodFacts extends PodForRules {
   readonly setup?: MemberSetup;
   /** Whether the member's client port serves TLS. Absent if the pod does not show that. */
   readonly servesTls?: boolean;
+  /** The same for its peer port. */
+  readonly servesPeerTls?: boolean;
   readonly dataRecord?: VolumeFacts;
 }
 
@@ -387,7 +389,8 @@ export type Obstacle =
 export type HandOffState =
   | { readonly kind: 'not-attempted' }
   | { readonly kind: 'moved' }
-  | { readonly kind: 'failed'; readonly cause: string };
+  /** `isUnsupported` is true if etcd has no MoveLeader, so that no later attempt can succeed. */
+  | { readonly kind: 'failed'; readonly cause: string; readonly isUnsupported?: boolean };
 
 /** Everything that a verdict may depend on. */
 export interface SituationForRules {

@@ -70,8 +70,9 @@ export function classifyError(error: unknown): Failure {
     const kind = LOGIN_ERROR.test(etcdMessage) ? 'LoginRejected' : 'Other';
     return buildErrorFailure({ kind, text: truncateLine(etcdMessage, MAX_MESSAGE_LENGTH) });
   }
-  // gRPC code 4 is DEADLINE_EXCEEDED.
+  // gRPC code 4 is DEADLINE_EXCEEDED, and 12 is UNIMPLEMENTED.
   if (code === '4') return TIMED_OUT;
+  if (code === '12') return buildErrorFailure({ kind: 'Unimplemented', text: cleanDetails(details) });
   if (NOT_TRIED.test(details)) {
     return { kind: 'error', cause: { kind: 'NotSent' }, connection: 'not-tried' };
   }

@@ -82,7 +82,7 @@ export interface EtcdCluster {
 /** A failed request to etcd. The message is shown to users. */
 export class EtcdRequestError extends ExpectedError {
   override readonly name = 'EtcdRequestError';
-  readonly code: 'timeout' | 'unreachable' | 'error';
+  readonly code: 'timeout' | 'unreachable' | 'unsupported' | 'error';
 
   constructor(code: EtcdRequestError['code'], message: string) {
     super(message);
@@ -91,7 +91,10 @@ export class EtcdRequestError extends ExpectedError {
 }
 
 export function buildMoveLeaderError(code: EtcdRequestError['code'], pod: string, cause: Cause) {
-  return new EtcdRequestError(code, `MoveLeader at ${pod}: ${describeCause(cause)}`);
+  return new EtcdRequestError(
+    cause.kind === 'Unimplemented' ? 'unsupported' : code,
+    `MoveLeader at ${pod}: ${describeCause(cause)}`,
+  );
 }
 
 /** The requests that `etcdguard_etcd_request_duration_seconds` counts. */

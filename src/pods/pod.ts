@@ -26,6 +26,7 @@ export interface ContainerSnapshot {
 /** The etcd options of a container, as written in the pod. Null means not set. */
 export interface EtcdOptions {
   readonly listenClientUrls: string | null;
+  readonly listenPeerUrls: string | null;
   readonly dataDir: string | null;
   /** The member's name, after which the default data directory is named. Read only if the pod sets no directory. */
   readonly name?: string | null;
@@ -128,6 +129,7 @@ export function toContainerSnapshot(container: Container, pod: Pod): ContainerSn
     ...(onlyIdles(container) && { onlyIdles: true }),
     etcd: {
       listenClientUrls: getOption('listen-client-urls'),
+      listenPeerUrls: getOption('listen-peer-urls'),
       dataDir: dataDir ?? imageDefaults.dataDir,
       ...(name !== null && { name }),
       walDir,

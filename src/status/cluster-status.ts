@@ -1,6 +1,7 @@
 import { describeSeveralClusters, describeVolumesOfAnotherCluster } from '../decision/messages/several-clusters.ts';
 import { hasVotersWithoutPod, MAY_RUN_ELSEWHERE } from '../decision/messages/out-of-reach.ts';
 import { describeMissingPods } from '../decision/messages/missing-pods.ts';
+import { listProxyAdvice } from '../decision/messages/proxy.ts';
 import { findSecretsAdvice } from '../decision/messages/rejected-credentials.ts';
 import { compareNames } from '../text/compare-names.ts';
 import {
@@ -107,7 +108,7 @@ export function formatHealthyVoters({ voters, healthyVoters }: DisplayedStatus):
 /** The members' answers in one round, and the pods that etcd-guard queried. */
 interface ObservedCluster extends RoundResult {
   readonly guard?: Guard;
-  readonly pods: readonly Pick<PodFacts, 'name' | 'dataAtRisk' | 'dataRecord' | 'setup'>[];
+  readonly pods: readonly Pick<PodFacts, 'ready' | 'servesTls' | 'name' | 'dataAtRisk' | 'dataRecord' | 'setup'>[];
   /** The guard's selector in `kubectl get -l` syntax, if it has one. */
   readonly selector?: string | null;
   readonly placement?: Placement | undefined;
@@ -358,7 +359,7 @@ function buildReachableCondition(cluster: ObservedCluster): ConditionState {
     return buildFalseCondition('NoPodSelected', describeNoPodSelected(cluster.selector ?? null));
   }
   const causes = [...describeFailedAnswers(cluster), ...describeVotersWithoutPod(cluster)];
-  const advice = findSecretsAdvice(cluster.guard, cluster.answers) ?? [];
+  const advice = findSecretsAdvice(cluster.guard, cluster) ?? listProxyAdvice(cluster).map(([text]) => text);
   return buildFalseCondition('NoAgreedMemberList', [noListMessage, ...causes].concat(advice).join('; '));
 }
 

@@ -56,6 +56,11 @@ describe('a command that reaches beyond its etcd cluster, or deletes data, is an
     expect(sections.flatMap(findUnannouncedEffects)).toEqual([]);
   });
 
+  test.each(listFiles('test/decision/cases/*.txt', 'test/addons/claims/cases.txt'))('before suspend in %s', (file) => {
+    const steps = read(file).match(/.+(?=\n {2}.*"suspend":true)/g) ?? [];
+    expect(steps.filter((step) => !/keeps etcd running|etcd stops|mean to stop etcd/.test(step))).toEqual([]);
+  });
+
   // This also finds the commands of messages that no text case shows. In the source, a notice may follow its command.
   test('in the source file that prints it', () => {
     const files = listFiles('src/{decision,status,webhook,addons/claims,addons/statefulsets}/**/*.ts');

@@ -61,8 +61,8 @@ const COMMAND = /(?<=^ *|[`']|\$\(|[:|&] )(?:kubectl|etcdctl|helm) (?:(?! [|&;])
 const MENTION =
   /^(?:kubectl|helm) [a-z]+(?: (?:namespace|statefulset|pvc|undo|--raw(?: …\S+)?|--validate=false|-k deploy))?$/;
 
-/** Source code that takes a command's verb from a variable. The text cases show those commands. */
-const NOT_SPELLED_OUT = /^\w+ (?:VALUE|=)/;
+/** Source code that takes a command's verb or kind from a variable. The text cases show those commands. */
+const NOT_SPELLED_OUT = /^\w+ (?:VALUE|=|annotate VALUE)/;
 
 /** Lists the commands in a text, each without its namespace and the `kubectl exec` that runs it. */
 export function listCommands(text: string): readonly { readonly command: string; readonly index: number }[] {

@@ -149,6 +149,7 @@ function buildSituation(words: Words, { verb }: Description, pods: readonly stri
       ...(words.has('standIns') && { membersRunOnNodes: true as const }),
       ...buildStatusFacts(words),
       ...(words.has('replicas') && { statefulSets: [buildStatefulSet(words)] }),
+      ...(words.has('lacksSecrets') && { lacksSecrets: true as const }),
       ...(words.has('usesTls') && { usesTls: true as const }),
     })),
     pods: pods.map((pod) => buildPod(words, pod)),
@@ -284,7 +285,14 @@ function buildPod(words: Words, name: string): PodFacts {
     ...getReadiness(words.getValue('ready', name)),
     ...(words.isListed('recorded', name) && { dataRecord: buildRecord(words, name) }),
     setup: buildSetup(words, name),
+    ...getTlsFacts(words, name),
+  };
+}
+
+function getTlsFacts(words: Words, name: string): Partial<PodFacts> {
+  return {
     ...(words.has('https') && { servesTls: words.isListed('https', name) }),
+    ...(words.has('peerHttps') && { servesPeerTls: words.isListed('peerHttps', name) }),
   };
 }
 
@@ -348,6 +356,7 @@ interface Now {
 const CAUSES: Readonly<Record<string, Cause>> = {
   refused: { kind: 'ConnectionRefused' },
   timeout: { kind: 'Timeout', ms: 2000 },
+  reset: { kind: 'ConnectionReset' },
   noRoute: { kind: 'NoRoute' },
   starting: { kind: 'Starting' },
   noImage: { kind: 'ContainerWaiting', reason: 'ImagePullBackOff' },

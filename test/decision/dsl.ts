@@ -100,6 +100,8 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   noSign: 'nothing in the target hints at etcd',
   usesTls: 'the guard connects with TLS',
   https: 'pods whose spec shows TLS on the client port; the others show none',
+  peerHttps: 'pods whose spec shows TLS on the peer port; the others show none, and the member list has none',
+  lacksSecrets: 'auto-protect made the guard, and may not read Secrets',
   neverSawQuorum: 'the guard has never seen a quorum',
   justHealthy: 'the status says that all voters were healthy a moment ago',
   hadOneVoter: 'the status says that the cluster has one voter',

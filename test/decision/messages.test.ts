@@ -105,7 +105,7 @@ function without(...silent: readonly [string, Answer][]): Partial<Situation> {
 }
 
 const ELSEWHERE = [
-  'Voters without a pod count as down; they may run elsewhere, which is not supported. If they do, or if etcd is being removed, suspend the EtcdGuard (it then checks nothing):',
+  'Voters without a pod count as down; they may run elsewhere, which is not supported. If they do, or if etcd is being removed, suspend the EtcdGuard. Warning: this denial may be what keeps etcd running, and a suspended EtcdGuard checks nothing:',
   `  kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"suspend":true}}'`,
 ];
 
@@ -142,22 +142,22 @@ describe('the message of a verdict', () => {
 describe('break-glass that is not in force', () => {
   const NOON = Date.parse('2026-01-15T12:00:00Z');
 
-  function refusal(breakGlass: Situation['target']['breakGlass']): string {
+  function refusal(breakGlass: Situation['target']['breakGlass'], nowMs = NOON): string {
     const { target } = situation('etcd-2');
-    const changes = { nowMs: NOON, target: { ...target, breakGlass } };
+    const changes = { nowMs, target: { ...target, breakGlass } };
     return getVerdict(situation('etcd-2', changes)).message;
   }
 
-  test.each([
-    ['2026-01-15T12:00:00Z', '0 s ago'],
-    ['2026-01-15T11:58:01Z', '119 s ago'],
-    ['2026-01-15T11:58:00Z', '2 min ago'],
-    ['2026-01-15T10:00:01Z', '119 min ago'],
-    ['2026-01-15T10:00:00Z', '2 h ago'],
-    ['2026-01-13T12:00:01Z', '47 h ago'],
-    ['2026-01-13T12:00:00Z', '2 days ago'],
-  ])('that ended at %s is said to have ended %s', (until, ago) => {
-    expect(refusal({ reason: 'disk is gone', until })).toContain(`ended at ${until} (${ago}).`);
+  const EXPIRED = { reason: 'disk is gone', until: '2026-01-15T12:00:00Z' };
+
+  test('is said to have ended, and gets a command with a new expiry', () => {
+    expect(refusal(EXPIRED)).toContain('it ended at 2026-01-15T12:00:00Z.');
+    expect(refusal(EXPIRED)).toContain('break-glass-until=2026-01-15T12:15:00Z');
+    expect(refusal(EXPIRED, NOON + 300_000)).toContain('break-glass-until=2026-01-15T12:20:00Z');
+  });
+
+  test('gives the retries of five minutes the same denial, so that a controller writes one Event for them', () => {
+    expect(refusal(EXPIRED, NOON + 299_999)).toBe(refusal(EXPIRED));
   });
 
   test('has a long annotation truncated in the message', () => {

@@ -443,7 +443,7 @@ function judgeKnownDown(o: ObservedSituation, id: Reading): Core | null {
   const lasting = o.s.target.keepsMounts ? ['retained', 'unknown'] : ['retained'];
   const kept = lasting.includes(data.kind) || (o.leader !== null && members.length >= quorum && !isLastCopy(o, id));
   const evidence = o.guard.membersRunOnNodes ? ['NodeOutOfService'] : ['NodeOutOfService', 'ContainersEnded'];
-  const isDoubted = isStatusDoubted(o) && [null, id].includes(o.leader);
+  const isDoubted = [isStatusDoubted(o), [null, id].includes(o.leader)].every(Boolean);
   const mayGo = [isTargetSilent(o), !isDoubted, kept, !isVolumeLost(o.s)].every(Boolean) || isLeftByPause(o);
   return evidence.includes(downCause ?? '') && mayGo ? allow(o.s, 'KnownDown', id, 'ifPossible') : null;
 }

@@ -115,7 +115,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(refused.exitCode).toBe(1);
       expect(refused.stderr).toMatch(/(Can't tell whether etcd cluster default\/etcd can spare|has no leader: )/);
       expect(refused.stderr).toContain(
-        `then delete it again:\n  kubectl annotate pod ${first.name} -n default etcd-guard.io/break-glass="REASON"`,
+        `then delete it again:\n  kubectl annotate pod ${first.name} -n default --overwrite etcd-guard.io/break-glass="REASON"`,
       );
       await setNodeReady(cluster, first.name, 'True');
       expect(await etcd.remove(first.name, second.name)).toMatchObject({ exitCode: 0 });
@@ -563,7 +563,7 @@ function waitPattern(name: string): string {
 }
 
 function overridePattern(pod: string): string {
-  return `Override .+:\n  kubectl annotate pod ${pod} -n default etcd-guard\\.io/break-glass="REASON"`;
+  return `Override .+:\n  kubectl annotate pod ${pod} -n default --overwrite etcd-guard\\.io/break-glass="REASON" \\S+-until=\\S+`;
 }
 
 function escapeRegExp(text: string): string {

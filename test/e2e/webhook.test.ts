@@ -483,9 +483,7 @@ describe('behind a real API server', () => {
       expect(refusal).toMatchObject({ exitCode: 1 });
       expect(refusal.stderr).toContain(`${REFUSED}${leader.name} leads etcd cluster default/etcd`);
       const [, command = ''] =
-        /^.*break-glass.* 2026-01-01T00:00:00Z \(\d+ days ago\)\.$[^]+^Override .+:\n {2}kubectl (.+)$/m.exec(
-          refusal.stderr,
-        ) ?? [];
+        /^.*break-glass.* 2026-01-01T00:00:00Z\.$[^]+^Override .+:\n {2}kubectl (.+)$/m.exec(refusal.stderr) ?? [];
       await expectToStay(leader);
 
       const words = command.replace('"REASON"', 'again').split(' ');

@@ -115,7 +115,7 @@ async function judgeData(it: Installation, kind: string, message: string): Promi
 async function judgeRefusal(it: Installation, message: string): Promise<string> {
   const untold = Object.keys(UNTOLD).find((name) => UNTOLD[name]?.(it));
   if (untold === undefined) return 'WRONG: refused although its data outlives it';
-  const [, pod, key = ''] = /kubectl annotate pod (\S+) -n default (\S+)=/.exec(message) ?? [];
+  const [, pod, key = ''] = /kubectl annotate pod (\S+) -n default --overwrite (\S+)=/.exec(message) ?? [];
   const retry =
     pod && (await deleteTarget(it, edit('Pod', pod, { metadata: { annotations: { [key]: 'as printed' } } })));
   return retry && retry.kind === 'allow' ? untold : 'WRONG: refused without a way out';

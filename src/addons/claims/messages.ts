@@ -6,7 +6,11 @@ import {
   UNPROTECTED_IN_AUDIT_MODE,
 } from '../../decision/messages/deletion-protection.ts';
 import { findRemainingVoters, getMemberName, type MemberView } from '../../decision/cluster-view.ts';
-import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../decision/rules/break-glass.ts';
+import {
+  BREAK_GLASS_ANNOTATION,
+  describeInactiveBreakGlass,
+  formatBreakGlassCommand,
+} from '../../decision/rules/break-glass.ts';
 import { RESTORE_ADVICE, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { describeRemovedMember, formatStartEmptyStep } from '../../decision/messages/removed-member.ts';
 import { buildReplaceAdvice, pointToReplacement } from '../../decision/messages/replace-member.ts';
@@ -70,7 +74,8 @@ function formatRowVerdict(
 function formatContent(content: string | DenialParts, { situation }: ClaimEvaluation): string {
   if (typeof content === 'string') return toSingleLine(content);
   const lostVolumeNote = situation.claim.isVolumeLost ? LOST_VOLUME_NOTE : '';
-  const why = [...content.why, lostVolumeNote, describeOperatorCheck(situation)];
+  const breakGlassProblem = describeInactiveBreakGlass(situation.claim.breakGlass, situation.nowMs) ?? '';
+  const why = [...content.why, lostVolumeNote, breakGlassProblem, describeOperatorCheck(situation)];
   const override = content.next.includes(SINGLE_GUARD_ADVICE) ? [] : [buildOverrideAdvice(situation)];
   return formatDenial({ ...content, why, next: [...content.next, ...override] });
 }
@@ -322,12 +327,9 @@ function buildVoterAdvice(others: readonly MemberView[], { view, situation }: Cl
   ];
 }
 
-function buildOverrideAdvice({ claim }: ClaimEvaluation['situation']): Advice {
-  const overwrite = claim.breakGlass === null ? '' : ' --overwrite';
-  // An expiry that has passed would keep the override inactive.
-  const removeExpiry = typeof claim.breakGlass?.until === 'string' ? ` ${BREAK_GLASS_UNTIL_ANNOTATION}-` : '';
+function buildOverrideAdvice({ claim, nowMs }: ClaimEvaluation['situation']): Advice {
   return [
     'override (its data is lost): annotate the PVC, then delete it again',
-    `kubectl annotate${overwrite} pvc ${claim.name} -n ${claim.namespace} ${BREAK_GLASS_ANNOTATION}="REASON"${removeExpiry}`,
+    formatBreakGlassCommand('pvc', claim, nowMs),
   ];
 }

@@ -15,7 +15,7 @@ import { toSingleLine } from '../../text/sanitize.ts';
 import type { ClusterOutcome, RequestOutcome, TooFewVoters, Unverifiable } from './rules.ts';
 import type { ClusterObservation, DataLoss, Shrink } from './shrink.ts';
 
-const REMOVAL_LINK = formatRepairLink('a-member-will-never-come-back');
+const SHRINK_LINK = 'docs/operating.md#shrink-an-etcd-cluster';
 
 type Explanation = Pick<Verdict, 'message' | 'warnings'>;
 
@@ -65,7 +65,7 @@ function explainShutdown(shrink: Shrink): Explanation {
 function explainExemptCaller(shrink: Shrink): Explanation {
   const note =
     shrink.operation === 'recreate' && !shrink.isAuditMode
-      ? ". The controller's deletions are still checked: suspend the EtcdGuard, or they stop halfway"
+      ? ". The controller's deletions are still checked, and stop halfway to keep etcd running. If etcd may stop, suspend the EtcdGuard"
       : '';
   return toWarning(shrink, `unchecked: policy.exempt names the caller${note}`);
 }
@@ -78,7 +78,7 @@ function explainAmbiguousGuard(shrink: Shrink): Explanation {
 
 function explainProtectedScaleDown(shrink: Shrink, protector: DeletionProtector): Explanation {
   const policy = '{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}}';
-  const removeMembers: Advice = [`for fewer members, remove them from a healthy etcd first: see ${REMOVAL_LINK}`];
+  const removeMembers: Advice = [`for fewer members, remove them from a healthy etcd first: see ${SHRINK_LINK}`];
   const claims = `PVCs of etcd cluster ${toObjectKey(protector)}`;
   const why = shrink.isAuditMode
     ? `${describeShrink(shrink)} deletes ${claims} (whenScaled: Delete). ${UNPROTECTED_IN_AUDIT_MODE}`
@@ -167,7 +167,7 @@ function explainSpared(shrink: Shrink, removedVoters: readonly MemberView[]): Ex
   return {
     ...explanation,
     warnings: [
-      `${cluster} still counts ${removedNames} among its voters, so it can spare fewer. Next: etcdctl member remove ID (${REMOVAL_LINK})`,
+      `${cluster} still counts ${removedNames} among its voters, so it can spare fewer. Next: etcdctl member remove ID (${formatRepairLink('a-member-will-never-come-back')})`,
     ],
   };
 }
@@ -201,7 +201,7 @@ function buildAdvice(shrink: Shrink): readonly Advice[] {
   if (to === 0) return [stopAdvice];
   const removalStep =
     firstOrdinals === undefined ? 'for fewer members, remove them' : 'remove one pod at a time, and remove its member';
-  return [[`${removalStep} from etcd first: see ${REMOVAL_LINK}`], stopAdvice];
+  return [[`${removalStep} from etcd first: see ${SHRINK_LINK}`], stopAdvice];
 }
 
 /** Says what the request does once the EtcdGuard is suspended. */

@@ -1,6 +1,8 @@
 import type { DenialReason } from '../../decision/denial-reasons.ts';
-import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
+import { formatGuardCommand, SUSPEND_WARNING } from '../../decision/messages/guard-command.ts';
+import { MESH_LINK } from '../../decision/messages/proxy.ts';
 import { ADD_MEMBER_LINK, formatRepairLink } from '../../decision/messages/repair-page.ts';
+import { PEER_URL_GUIDE } from '../../decision/messages/tls-switch.ts';
 import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
 /**
@@ -67,8 +69,9 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       '… only some members serve TLS',
       'A rollout is switching etcd between HTTP and TLS. An EtcdGuard connects to all members in the same way, so no setting reaches them all until the rollout is done.',
-      `Suspend the EtcdGuard. The rollout then continues without checks, and data that does not outlive its pod is lost: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
-      'Run the other two commands in the message. They make the controller retry at once, and resume the EtcdGuard when the rollout is done.',
+      `If the rollout switches the peer URLs too, undo it, for example with \`kubectl rollout undo\` or in etcd's chart. etcd's member list keeps the old peer URLs, so only this denial keeps etcd running. To switch them, follow etcd's guide (${PEER_URL_GUIDE}).`,
+      `${SUSPEND_WARNING}. So the message offers to suspend the EtcdGuard only if the pods show that the peer URLs keep their scheme. Run its three commands in that case. Data that does not outlive its pod is lost.`,
+      'If the pods hide their peer URLs, as with a config file, compare the new ones with `etcdctl member list`. Only if they are the same, and etcd may stop, suspend the EtcdGuard until the rollout is done (docs/lift-protection.md#suspend-an-etcdguard).',
       'Auto-protect adopts the new settings. In an EtcdGuard of your own, update spec.members.tls.',
     ],
     [
@@ -82,7 +85,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'Unless the pod is about to be created, scale the StatefulSet up again, or compare spec.selector with `kubectl get pods -n NS --show-labels`.',
       LOST_NODE_STEP,
       'Remove the member only if no pod will run it again, and `etcdctl endpoint status --cluster` shows that it is not running anywhere: `etcdctl member remove ID`.',
-      'Members that run elsewhere are not supported. Set spec.suspend: true in the EtcdGuard while the cluster has such members. Do the same to let a tool remove etcd, such as vcluster, which copies pods from a virtual Kubernetes cluster into this one.',
+      `Members that run elsewhere are not supported. ${SUSPEND_WARNING}. If you accept that, set spec.suspend: true in the EtcdGuard while the cluster has such members. Do the same to let a tool remove etcd, such as vcluster, which copies pods from a virtual Kubernetes cluster into this one.`,
     ],
     [
       '… StatefulSet NAME has updateStrategy Recreate',
@@ -154,7 +157,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'Check whether the pods are running: `kubectl get pods -n NS`.',
       LOST_QUORUM_NODES_STEP,
       'If the pods are running but none is Ready, read their logs. If a new pod would fix the problem, use break-glass on one pod. Data on a PVC is kept.',
-      `If the pods are Ready, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints. That output omits settings that have their default value.`,
+      `If the pods are Ready, check NetworkPolicies and any service mesh (${MESH_LINK}), and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints. That output omits settings that have their default value.`,
     ],
     [
       '… etcd has not started in POD, but its volume may hold data',
@@ -167,13 +170,14 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       '… worked before …',
       "The members reject etcd-guard's certificate or password. A certificate has expired or was revoked, or the CA or the password has changed.",
       "If the message says that etcd rejects etcd-guard's client certificate, give the EtcdGuard a new certificate. etcd does not need a restart for that.",
-      `Otherwise follow ${formatRepairLink('the-certificate-authority-or-the-password-changes')}. If etcd has to restart, set spec.suspend: true in its EtcdGuard until it has restarted.`,
+      `Otherwise follow ${formatRepairLink('the-certificate-authority-or-the-password-changes')}. ${SUSPEND_WARNING}. Only if etcd has to restart, set spec.suspend: true in its EtcdGuard until it has restarted.`,
       'After a denial, a controller waits up to 17 minutes before it retries. The message has the command that makes it retry at once.',
     ],
     [
       "Can't tell whether etcd cluster NAME can spare POD",
       "The rest of the message gives the cause: the members disagree or can't serve a read, the check timed out, a Secret is unusable, or etcd-guard could not record the deletion in the EtcdGuard's status. The message calls that record a reservation.",
-      `If the message says that voters may run elsewhere, and they do, set spec.suspend: true in the EtcdGuard. Otherwise retry, and check what each member reports: \`${formatGuardCommand('status -n NS')}\`.`,
+      `Retry, and check what each member reports: \`${formatGuardCommand('status -n NS')}\`.`,
+      `${SUSPEND_WARNING}. Only if the message says that voters may run elsewhere, and they do, set spec.suspend: true in the EtcdGuard.`,
     ],
     [
       "… StatefulSet NAME … is denied: etcd cluster NAME can't be checked",
@@ -184,7 +188,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       '… the last good copy …',
       'The request would delete data that the other voters may not have, because they have a lower raft index or another cluster id. No policy setting allows that.',
       `If the other members came back empty, keep this data and restore etcd from it: ${formatRepairLink('a-survivor-has-the-data')}.`,
-      'If you restored or recreated the cluster on purpose, set spec.suspend: true in its EtcdGuard, retry, and then set it back to false. For a PVC with deletion protection, use break-glass instead.',
+      `${SUSPEND_WARNING}. Only if you restored or recreated the cluster on purpose, set spec.suspend: true in its EtcdGuard, retry, and then set it back to false. For a PVC with deletion protection, use break-glass instead.`,
       'If the message names a CORRUPT alarm instead, see CorruptAlarm.',
     ],
   ],

@@ -1,13 +1,13 @@
 import type { Reason } from '../../decision/situation.ts';
 import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
+import { formatBreakGlassArguments, SHELL_EXPIRY } from '../../decision/rules/break-glass.ts';
 import { AUTO_PROTECT_REASONS } from './auto-protect.ts';
 import type { Explanations } from './explanations.ts';
 import { DENIALS } from './denials.ts';
 import { READINESS_GATE_REASONS, LOCK_CONDITION_REASONS, GUARD_CONDITION_REASONS } from './condition-reasons.ts';
 
 function describeOverride(risk: string, object = 'pod POD'): string {
-  // An earlier override may have left its reason, and an expiry that would keep this one inactive.
-  return `Override (${risk}): \`kubectl annotate --overwrite ${object} -n NS etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until-\`, then retry the deletion.`;
+  return `Override (${risk}): \`kubectl annotate ${object} -n NS ${formatBreakGlassArguments(SHELL_EXPIRY)}\`, then retry the deletion within 15 minutes.`;
 }
 
 const POD_DECISION_REASONS: Explanations<Reason> = {
@@ -41,7 +41,6 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
     'allowed, with a warning, an Event and a metric',
     'The pod has the annotation etcd-guard.io/break-glass with a reason, and the annotation has not expired. etcd was not queried.',
     'If that was not intended, remove the annotation: `kubectl annotate pod POD -n NS etcd-guard.io/break-glass- etcd-guard.io/break-glass-until-`.',
-    'Next time set an expiry: etcd-guard.io/break-glass-until takes a time such as 2030-01-31T12:00:00Z.',
   ],
   ExemptCaller: [
     'allowed, with a warning and an Event',

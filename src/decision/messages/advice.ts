@@ -42,7 +42,7 @@ export interface PodDenial extends DenialParts {
  * message always explains the problem and shows the command that fixes it.
  */
 export function formatPodDenial(context: MessageContext, { offersOverride = false, ...parts }: PodDenial): string {
-  const breakGlassProblem = describeInactiveBreakGlass(context.situation);
+  const breakGlassProblem = describeInactiveBreakGlass(context.situation.target.breakGlass, context.situation.nowMs);
   const lostNode = describeLostNode(context);
   const override = offersOverride || breakGlassProblem !== null ? [buildOverrideAdvice(context)] : [];
   const steps = parts.next.map((step) => withRiskOfSuspending(step, context));
@@ -76,13 +76,13 @@ function withRiskOfSuspending(step: Advice, context: MessageContext): Advice {
 }
 
 function buildOverrideAdvice(context: MessageContext): Advice {
-  const { request, target } = context.situation;
+  const { request, target, nowMs } = context.situation;
   // A null uid means that only the pod's name is known. The review of an eviction then can't see the break-glass
   // annotation, whereas a DELETE request includes the pod with its annotations.
   const stepForEviction = target.uid === null ? 'delete it instead of evicting it' : 'retry';
   const retryStep = request.operation === 'delete' ? 'delete it again' : stepForEviction;
   const text = `override (${describeOverrideRisk(context)}): annotate the pod, then ${retryStep}`;
-  return [text, formatBreakGlassCommand(context.situation)];
+  return [text, formatBreakGlassCommand('pod', target, nowMs)];
 }
 
 function describeRiskWithoutLeader({ data }: TargetFacts): string {

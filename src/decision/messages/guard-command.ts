@@ -1,3 +1,4 @@
+import type { Advice } from '../../text/denial.ts';
 import type { Guard } from '../situation.ts';
 
 /**
@@ -13,6 +14,17 @@ export function formatGuardCommand(args: string, guard: Pick<Guard, 'podsFrom'> 
 /** Returns the command that suspends an EtcdGuard, so that its cluster can be shut down. */
 export function formatSuspendCommand({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
   return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;
+}
+
+/** The risk of suspending an EtcdGuard while a drain or a controller retries what it denies. */
+export const SUSPEND_WARNING =
+  'Warning: this denial may be what keeps etcd running, and a suspended EtcdGuard checks nothing';
+
+/** Advises suspending the EtcdGuard of an etcd cluster that the user may want to keep running. */
+export function buildSuspendWithWarning(text: string, guard: Pick<Guard, 'namespace' | 'name' | 'podsFrom'>): Advice {
+  const warned = `${text}. ${SUSPEND_WARNING}`;
+  // An EtcdGuard from a file can't be suspended with kubectl.
+  return guard.podsFrom === 'addresses' ? [warned] : [warned, formatSuspendCommand(guard)];
 }
 
 /** Returns the command that undoes `formatSuspendCommand`. */

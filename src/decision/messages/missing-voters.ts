@@ -2,7 +2,7 @@ import type { Advice } from '../../text/denial.ts';
 import { countRequiredVoters, type MessageContext } from '../rule-context.ts';
 import { isLeader, getMemberName, type MemberView } from '../cluster-view.ts';
 import { describeHealthProblem } from './causes.ts';
-import { formatGuardCommand, formatSuspendCommand } from './guard-command.ts';
+import { buildSuspendWithWarning, formatGuardCommand, formatSuspendCommand } from './guard-command.ts';
 import {
   formatReservationAge,
   formatGuardName,
@@ -14,6 +14,7 @@ import {
 } from './format.ts';
 import { findDeletedOwnerAdvice } from './deletion-protection.ts';
 import { listElsewhereAdvice } from './out-of-reach.ts';
+import { listProxyAdvice } from './proxy.ts';
 import { formatRepairLink } from './repair-page.ts';
 import { buildReplaceAdvice, pointToReplacement } from './replace-member.ts';
 import { describeSurplusMembers } from './surplus-members.ts';
@@ -60,8 +61,8 @@ export function describeMissingVoters(context: MessageContext): MissingVoters {
 function listRemovalAdvice({ guard, situation }: MessageContext): readonly Advice[] {
   if (guard?.wasJustHealthy === true) return [];
   const pod = situation.pods.find(({ goesForGood }) => goesForGood);
-  const text = `no controller makes ${pod?.name} anew. If etcd is being removed, suspend the EtcdGuard (it then checks nothing)`;
-  return guard === null || pod === undefined ? [] : [[text, formatSuspendCommand(guard)]];
+  const text = `no controller makes ${pod?.name} anew. If etcd is being removed, suspend the EtcdGuard`;
+  return guard === null || pod === undefined ? [] : [buildSuspendWithWarning(text, guard)];
 }
 
 /** Describes a StatefulSet's `Recreate` update that is stuck halfway, so waiting won't help. Null if there is none. */
@@ -298,7 +299,10 @@ function describeSilentMember(member: MemberView, context: MessageContext): Miss
   }
   const address = context.situation.pods.find((pod) => pod.name === name)?.address ?? null;
   // A member that refuses connections may have stopped permanently.
-  const extraAdvice = member.problem?.kind === 'ConnectionRefused' ? [buildDeleteInsteadAdvice(name, context)] : [];
+  const extraAdvice =
+    member.problem?.kind === 'ConnectionRefused'
+      ? [buildDeleteInsteadAdvice(name, context)]
+      : listProxyAdvice(context.situation, name);
   return {
     cause: `${name} doesn't answer (${address === null ? '' : `${address}: `}${describeHealthProblem(member)})`,
     next: [buildBringBackAdvice(member, context), ...extraAdvice],

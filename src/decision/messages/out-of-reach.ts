@@ -1,7 +1,8 @@
 import type { Advice } from '../../text/denial.ts';
 import { findCause, type Evidence } from '../situation.ts';
-import { formatSuspendCommand } from './guard-command.ts';
+import { buildSuspendWithWarning } from './guard-command.ts';
 import { findMissingPodsAdvice } from './missing-pods.ts';
+import { listProxyAdvice } from './proxy.ts';
 
 export const MAY_RUN_ELSEWHERE = 'voters without a pod count as down; they may run elsewhere, which is not supported';
 
@@ -22,8 +23,8 @@ export function listElsewhereAdvice(evidence: Evidence): readonly Advice[] {
   if (guard === undefined || guard.membersRunOnNodes || guard.suspended || !hasVotersWithoutPod(evidence)) return [];
   // A pod that was just deleted is likely to come back, and suspending the EtcdGuard meanwhile would cost the quorum.
   if (guard.wasJustHealthy) return [];
-  const text = `${MAY_RUN_ELSEWHERE}. If they do, or if etcd is being removed, suspend the EtcdGuard (it then checks nothing)`;
-  return [guard.podsFrom === 'addresses' ? [text] : [text, formatSuspendCommand(guard)]];
+  const text = `${MAY_RUN_ELSEWHERE}. If they do, or if etcd is being removed, suspend the EtcdGuard`;
+  return [buildSuspendWithWarning(text, guard)];
 }
 
 /** Advises on members that may be healthy, but out of etcd-guard's reach, if anything suggests that. */
@@ -33,7 +34,8 @@ export function findOutOfReachAdvice(evidence: Evidence): Advice | undefined {
   if (guard === undefined || evidence.obstacle !== null || evidence.proof !== null) return undefined;
   const causes = evidence.pods.map(({ name }) => findCause(evidence.answers?.get(name))?.kind);
   const isCutOff = causes.every(Boolean) && causes.some((kind) => kind === 'Timeout' || kind === 'ConnectionTimedOut');
-  if (!isCutOff || guard.neverSawQuorum || guard.podsFrom === 'addresses') return listElsewhereAdvice(evidence)[0];
+  if (!isCutOff || guard.neverSawQuorum || guard.podsFrom === 'addresses')
+    return [...listProxyAdvice(evidence), ...listElsewhereAdvice(evidence)][0];
   const text = 'etcd has answered before, so if its pods run, check the network first, such as a new NetworkPolicy';
   return findMissingPodsAdvice(evidence) ?? [text, `kubectl get pods,networkpolicies -n ${guard.namespace}`];
 }

@@ -1,9 +1,12 @@
+import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { Advice } from '../../text/denial.ts';
 import type { MessageContext } from '../rule-context.ts';
 import { type Answer, findCause, type Guard } from '../situation.ts';
 import { formatGuardName } from './format.ts';
-import { formatRetryCommand, formatSuspendCommand } from './guard-command.ts';
+import { formatRetryCommand, buildSuspendWithWarning } from './guard-command.ts';
+import { MESH_LINK, type ConnectionEvidence } from './proxy.ts';
 import { formatRepairLink } from './repair-page.ts';
+import { suggestsOtherProtocol } from './tls-switch.ts';
 import { findRejectedSetting } from '../cause.ts';
 
 export const PASSWORD_LINK = 'docs/etcdguard.md#add-a-password';
@@ -29,10 +32,12 @@ export function formatCredentialsAdvice({ namespace, name }: Pick<Guard, 'namesp
 }
 
 /** Returns the next step if members want a certificate that auto-protect may not read, or else null. */
-export function findSecretsAdvice(guard: Guard | undefined, answers: ReadonlyMap<string, Answer> | null) {
-  const rejected = new Set([...(answers?.values() ?? [])].map(getRejectedSetting));
-  if (!guard?.lacksSecrets || !rejected.has('tls')) return null;
-  return 'if etcd now needs a Secret, turn on autoProtect.secrets, or protect it by hand (docs/protect-your-etcd.md)';
+export function findSecretsAdvice(guard: Guard | undefined, { pods, answers }: ConnectionEvidence) {
+  const wantsTls = pods.some(
+    ({ name, servesTls }) => servesTls !== false && getRejectedSetting(answers?.get(name)) === 'tls',
+  );
+  if (!guard?.lacksSecrets || !wantsTls) return null;
+  return `if etcd now needs a Secret, protect it by hand (docs/protect-your-etcd.md). Or let etcd-guard read all Secrets: ${describeChartUpgrade('autoProtect.secrets=true')}`;
 }
 
 /**
@@ -44,7 +49,7 @@ export function describeChangedCredentials(context: MessageContext): Change | nu
   // EtcdGuards from files (`podsFrom` is 'addresses') don't record whether they have seen a quorum, and can't be
   // suspended with kubectl.
   if (guard === null || guard.neverSawQuorum === true || guard.podsFrom === 'addresses') return null;
-  const secretsAdvice = findSecretsAdvice(guard, situation.answers);
+  const secretsAdvice = findSecretsAdvice(guard, situation);
   if (secretsAdvice !== null)
     return { why: 'Its TLS settings or its credentials have changed.', next: [[secretsAdvice]] };
   const rejectsTls = guard.usesTls === true && listAnswers(context).map(getRejectedSetting).includes('tls');
@@ -63,12 +68,23 @@ function describeChangedLogin(guard: Guard, context: MessageContext): Change | n
     why: 'Authentication worked before, so the user or the password has changed, in etcd or in the Secret.',
     next: [
       [`make spec.members.auth of EtcdGuard ${formatGuardName(context)} and etcd agree (see ${REPAIR_LINK})`],
-      ['if that requires a restart of etcd, suspend its EtcdGuard until that is done', formatSuspendCommand(guard)],
+      buildSuspendWithWarning('if that requires a restart of etcd, suspend its EtcdGuard until that is done', guard),
     ],
   };
 }
 
 function describeChangedTls(guard: Guard, context: MessageContext): Change {
+  // Until a pod has the new template, nothing shows whether the peers switch too. A rollout without checks would then stop etcd.
+  if (listAnswers(context).some((answer) => suggestsOtherProtocol(findCause(answer)))) {
+    return {
+      why: 'The EtcdGuard uses TLS, but its members seem not to.',
+      next: [
+        [
+          `if you have just added spec.members.tls to EtcdGuard ${formatGuardName(context)}, remove it until all members serve TLS. Otherwise check for a service mesh or a proxy: see ${MESH_LINK}`,
+        ],
+      ],
+    };
+  }
   if (listAnswers(context).some(rejectsOwnCertificate)) {
     return {
       why: "TLS worked before, but etcd now rejects etcd-guard's client certificate: it has expired, is revoked, or is from another CA.",
@@ -76,20 +92,20 @@ function describeChangedTls(guard: Guard, context: MessageContext): Change {
         [
           `put a certificate that etcd accepts into spec.members.tls of EtcdGuard ${formatGuardName(context)}, or into the Secret named there`,
         ],
-        [
+        buildSuspendWithWarning(
           `only if etcd has to restart for a new CA, suspend its EtcdGuard until that is done (see ${REPAIR_LINK})`,
-          formatSuspendCommand(guard),
-        ],
+          guard,
+        ),
       ],
     };
   }
   return {
     why: 'TLS worked before, so the CA has changed, a certificate has expired, or spec.members.tls was edited.',
     next: [
-      [
+      buildSuspendWithWarning(
         `to restart etcd with new ones, suspend its EtcdGuard until that is done (see ${REPAIR_LINK})`,
-        formatSuspendCommand(guard),
-      ],
+        guard,
+      ),
     ],
   };
 }

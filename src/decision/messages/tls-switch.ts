@@ -3,9 +3,11 @@ import type { Cause } from '../cause.ts';
 import type { MessageContext } from '../rule-context.ts';
 import { findCause, type Guard, type PodFacts } from '../situation.ts';
 import { formatGuardName } from './format.ts';
-import { formatResumeCommand, formatRetryCommand, formatSuspendCommand } from './guard-command.ts';
+import { buildSuspendWithWarning, formatResumeCommand, formatRetryCommand } from './guard-command.ts';
 
 // An EtcdGuard connects to all members in one way. While some serve TLS and others don't, no setting reaches them all.
+
+export const PEER_URL_GUIDE = 'https://etcd.io/docs/v3.6/op-guide/runtime-configuration/#update-advertise-peer-urls';
 
 /** How a connection fails if only one side uses TLS. A wrong certificate fails later, and a wrong port earlier. */
 const OTHER_PROTOCOL_CAUSES: ReadonlySet<Cause['kind']> = new Set(['ClosedAtOnce', 'NotTls', 'ClosedInHandshake']);
@@ -52,8 +54,29 @@ interface TlsSwitch {
 export function describeTlsSwitch(context: MessageContext): TlsSwitch | null {
   const pods = listPodsWithOtherProtocol(context);
   if (pods.length === 0 || context.guard === null) return null;
-  return { pods, why: 'Only some members serve TLS.', next: buildSwitchAdvice(context.guard, context) };
+  const next = keepsPeerScheme(context.guard, context) ? buildSwitchAdvice(context.guard, context) : UNDO_ADVICE;
+  return { pods, why: 'Only some members serve TLS.', next };
 }
+
+/**
+ * True if each pod, including one with the current template, listens for its peers with the scheme in etcd's member list.
+ * A rollout does not update that list, so with another scheme no member could reach any other.
+ */
+function keepsPeerScheme({ statefulSets = [] }: Guard, { situation: { pods, answers } }: MessageContext): boolean {
+  const outdated = new Set(statefulSets.flatMap(({ outdatedPods = [] }) => outdatedPods));
+  const listedUrls = [...(answers?.values() ?? [])]
+    .flatMap((answer) => (answer.kind === 'status' ? (answer.memberList ?? []) : []))
+    .flatMap(({ peerUrls = [] }) => peerUrls);
+  if (listedUrls.length === 0 || pods.every(({ name }) => outdated.has(name))) return false;
+  return pods.every(({ servesPeerTls }) => listedUrls.every((url) => url.startsWith('https:') === servesPeerTls));
+}
+
+const UNDO_ADVICE: readonly Advice[] = [
+  [
+    'undo the rollout, and any change of spec.members.tls. It may switch the peer URLs too, and then only this denial keeps etcd running',
+  ],
+  [`to switch the peer URLs, update etcd's member list for one member at a time (${PEER_URL_GUIDE})`],
+];
 
 function buildSwitchAdvice(guard: Guard, context: MessageContext): readonly Advice[] {
   const { situation } = context;
@@ -61,10 +84,7 @@ function buildSwitchAdvice(guard: Guard, context: MessageContext): readonly Advi
   const awaitRollout = statefulSet ? [`kubectl rollout status statefulset/${statefulSet} -n ${guard.namespace}`] : [];
   const resume = `when all pods are replaced, resume the EtcdGuard. Unless auto-protect created it, also update spec.members.tls of EtcdGuard ${formatGuardName(context)}`;
   return [
-    [
-      'to switch etcd between HTTP and TLS, suspend its EtcdGuard during the rollout (it then checks nothing)',
-      formatSuspendCommand(guard),
-    ],
+    buildSuspendWithWarning('to switch the client URLs, suspend the EtcdGuard during the rollout', guard),
     ['then make its controller retry at once', formatRetryCommand(situation.target)],
     [resume, [...awaitRollout, formatResumeCommand(guard)].join(' && ')],
   ];

@@ -4,6 +4,7 @@ import { getMemberName, type MemberView, isLeader } from '../cluster-view.ts';
 import type { MessageContext } from '../rule-context.ts';
 import { findCause } from '../situation.ts';
 import { formatGuardName, formatRetrySuffix } from './format.ts';
+import { listProxyAdvice } from './proxy.ts';
 import { buildCertificateAdvice, buildCredentialsAdvice } from './rejected-credentials.ts';
 import { formatRepairLink } from './repair-page.ts';
 import { pointToReplacement } from './replace-member.ts';
@@ -47,6 +48,7 @@ export function buildSettingsAdvice(pod: string, context: MessageContext): Advic
   const setting = findRejectedSetting(findCause(context.situation.answers?.get(pod)));
   if (setting === null) return null;
   return (
+    listProxyAdvice(context.situation, pod)[0] ??
     buildCertificateAdvice(pod, context) ??
     buildCredentialsAdvice(pod, context) ?? [
       `make ${pod} and spec.members of EtcdGuard ${formatGuardName(context)} agree${formatRetrySuffix(context)}`,

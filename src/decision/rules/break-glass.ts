@@ -1,5 +1,5 @@
 import { truncateLine } from '../../text/sanitize.ts';
-import type { BreakGlass, Situation } from '../situation.ts';
+import type { BreakGlass } from '../situation.ts';
 import { getTargetName } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
@@ -11,8 +11,16 @@ export const BREAK_GLASS_UNTIL_ANNOTATION = 'etcd-guard.io/break-glass-until';
 
 /** The maximum length of an annotation value quoted in a message. Values can be up to 256 KiB. */
 const MAX_EXCERPT_LENGTH = 64;
-/** How far in the future the suggested expiry is: long enough for one deletion. */
-const SUGGESTED_DURATION_MS = 15 * 60_000;
+/** The longest that a printed override lasts: long enough for one deletion. */
+const OVERRIDE_MINUTES = 15;
+/** A denial's expiry moves in steps, because controllers write a new Event or status for each new text of an error. */
+const EXPIRY_STEP_MS = 5 * 60_000;
+
+/**
+ * An expiry that the shell computes when the command runs. The options of `date` for adding time differ between systems,
+ * so this reads the clock in a POSIX time zone that is that many minutes ahead of UTC.
+ */
+export const SHELL_EXPIRY = `"$(TZ=UTC-0:${OVERRIDE_MINUTES} date +%FT%TZ)"`;
 
 export const rule: Rule = {
   id: 'break-glass',
@@ -46,22 +54,23 @@ export const messages: RuleMessages = {
  * Returns a sentence that explains why the break-glass annotations have no effect, or null
  * if they are absent or valid.
  */
-export function describeInactiveBreakGlass({ target: { breakGlass }, nowMs }: Situation): string | null {
+export function describeInactiveBreakGlass(breakGlass: BreakGlass | null, nowMs: number): string | null {
   const problems = breakGlass === null ? [] : findProblems(breakGlass, nowMs);
   return problems.length === 0 ? null : `Its break-glass is not active: ${problems.join('; ')}.`;
 }
 
-/** Returns the command that activates break-glass on the target, given its existing annotations. */
-export function formatBreakGlassCommand({ target, request, nowMs }: Situation): string {
-  const { name, namespace, breakGlass } = target;
-  const { reason = null, until = null } = breakGlass ?? {};
-  const isRestart = request.restart === true;
-  // kubectl changes an existing annotation only with --overwrite.
-  const overwrite = reason === null && !(isRestart && until !== null) ? '' : ' --overwrite';
-  const removeExpiryArg = until === null ? '' : ` ${BREAK_GLASS_UNTIL_ANNOTATION}-`;
-  // A container restart keeps the pod and its annotations. Without an expiry, the pod would stay unprotected.
-  const expiryArg = isRestart ? ` ${BREAK_GLASS_UNTIL_ANNOTATION}=${formatSuggestedExpiry(nowMs)}` : removeExpiryArg;
-  return `kubectl annotate${overwrite} pod ${name} -n ${namespace} ${BREAK_GLASS_ANNOTATION}="REASON"${expiryArg}`;
+/** Returns the command that activates break-glass on a pod or a PVC for the next few minutes. */
+export function formatBreakGlassCommand(
+  kind: 'pod' | 'pvc',
+  { name, namespace }: { readonly name: string; readonly namespace: string },
+  nowMs: number,
+): string {
+  return `kubectl annotate ${kind} ${name} -n ${namespace} ${formatBreakGlassArguments(formatSuggestedExpiry(nowMs))}`;
+}
+
+/** Returns the arguments of `kubectl annotate` for an override. Without an expiry, one that is not used would stay. */
+export function formatBreakGlassArguments(expiry: string, reason = 'REASON'): string {
+  return `--overwrite ${BREAK_GLASS_ANNOTATION}="${reason}" ${BREAK_GLASS_UNTIL_ANNOTATION}=${expiry}`;
 }
 
 /** Truncates a value so that a message can quote it. */
@@ -81,14 +90,15 @@ function findReasonProblems(reason: string | null): readonly string[] {
 function findExpiryProblems(until: string, nowMs: number): readonly string[] {
   const expiresAtMs = parseRfc3339(until);
   if (expiresAtMs > nowMs) return [];
-  if (!Number.isNaN(expiresAtMs)) return [`it ended at ${formatExcerpt(until)} (${formatAge(nowMs - expiresAtMs)})`];
+  if (!Number.isNaN(expiresAtMs)) return [`it ended at ${formatExcerpt(until)}`];
   return [
     `${BREAK_GLASS_UNTIL_ANNOTATION} is "${formatExcerpt(until)}", not an RFC 3339 time such as ${formatSuggestedExpiry(nowMs)}`,
   ];
 }
 
 function formatSuggestedExpiry(nowMs: number): string {
-  return new Date(nowMs + SUGGESTED_DURATION_MS).toISOString().replace(/\.\d+Z$/, 'Z');
+  const stepStartMs = nowMs - (nowMs % EXPIRY_STEP_MS);
+  return new Date(stepStartMs + OVERRIDE_MINUTES * 60_000).toISOString().replace(/\.\d+Z$/, 'Z');
 }
 
 /** Parses an RFC 3339 time into milliseconds since the epoch. Returns NaN for any other input. */
@@ -102,17 +112,4 @@ function parseRfc3339(text: string): number {
 function isValidDate(day: string): boolean {
   const midnight = Date.parse(`${day}T00:00:00Z`);
   return !Number.isNaN(midnight) && new Date(midnight).toISOString().startsWith(day);
-}
-
-function formatAge(ms: number): string {
-  const units = [
-    { ms: 1_000, name: 's', upTo: 120 },
-    { ms: 60_000, name: 'min', upTo: 120 },
-    { ms: 3_600_000, name: 'h', upTo: 48 },
-  ];
-  const unit = units.find((candidate) => ms < candidate.upTo * candidate.ms) ?? {
-    ms: 86_400_000,
-    name: 'days',
-  };
-  return `${Math.floor(ms / unit.ms)} ${unit.name} ago`;
 }

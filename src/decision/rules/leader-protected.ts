@@ -221,6 +221,15 @@ function describeAnsweringLeader(context: MessageContext, leaderClause: string, 
       next: buildFailedProofAdvice(context),
     };
   }
+  const { handOff } = context.situation;
+  if (handOff.kind === 'failed' && handOff.isUnsupported === true) {
+    const why = [
+      `${leaderClause}.`,
+      handOffFailure,
+      "etcd before 3.3 can't transfer leadership, and is not supported.",
+    ];
+    return { why, next: [], offersOverride: true };
+  }
   const followers = context.remainingHealthyVoters.flatMap((member) => member.pods.slice(0, 1)).sort();
   return {
     why: [`${leaderClause}.`, handOffFailure],

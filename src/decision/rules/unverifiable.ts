@@ -38,6 +38,7 @@ import { buildLogAdvice } from '../messages/unhealthy-member.ts';
 import { findOutOfReachAdvice, listElsewhereAdvice } from '../messages/out-of-reach.ts';
 import { findMissingPodsAdvice } from '../messages/missing-pods.ts';
 import { findNotStartedAdvice } from '../messages/not-started.ts';
+import { listProxyAdvice } from '../messages/proxy.ts';
 import { describeTlsSwitch } from '../messages/tls-switch.ts';
 import { buildObstacleAdvice } from '../messages/obstacle.ts';
 
@@ -328,7 +329,7 @@ function suggestNextSteps(context: MessageContext): readonly Advice[] {
 
 function suggestStepsForMembers(context: MessageContext): readonly Advice[] {
   if (context.view?.leader.kind === 'confirmed') return buildFailedProofAdvice(context);
-  const elsewhere = listElsewhereAdvice(context.situation);
+  const elsewhere = [...listProxyAdvice(context.situation), ...listElsewhereAdvice(context.situation)];
   if (listSilentPods(context).length === 0) return elsewhere.length > 0 ? elsewhere : buildFailedProofAdvice(context);
   return [[`${formatComeBackStep(context)}${elsewhere.length > 0 ? '' : formatRetrySuffix(context)}`], ...elsewhere];
 }

@@ -71,5 +71,6 @@ function parsePaths(text: string, { etcd }: ContainerSnapshot): Partial<EtcdOpti
     ...readDirectoryOptions(getValue),
     configFile: null,
     listenClientUrls,
+    listenPeerUrls: getValue('listen-peer-urls'),
   };
 }

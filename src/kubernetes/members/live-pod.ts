@@ -130,13 +130,21 @@ function getLifecycleFacts(pod: LivePod): Partial<PodFacts> {
 }
 
 /** Only listeners that can be reached from outside the pod count. With a config file, etcd ignores its flags. */
-function getTlsFacts(pod: LivePod, port: number): Pick<PodFacts, 'servesTls'> {
-  const urls = getEtcdContainers(pod, port)
-    .flatMap(({ etcd }) => (etcd.configFile === null && etcd.listenClientUrls?.split(',')) || [])
-    .filter((url) => parsePorts(url).includes(port) && !isLoopback(getHost(url)));
-  if (urls.length === 0) return {};
-  if (urls.every((url) => url.startsWith('https:'))) return { servesTls: true };
-  return urls.every((url) => url.startsWith('http:')) ? { servesTls: false } : {};
+function getTlsFacts(pod: LivePod, port: number): Pick<PodFacts, 'servesTls' | 'servesPeerTls'> {
+  const listUrls = (option: 'listenClientUrls' | 'listenPeerUrls') =>
+    getEtcdContainers(pod, port)
+      .flatMap(({ etcd }) => (etcd.configFile === null && etcd[option]?.split(',')) || [])
+      .filter((url) => !isLoopback(getHost(url)));
+  const servesTls = usesTls(listUrls('listenClientUrls').filter((url) => parsePorts(url).includes(port)));
+  const servesPeerTls = usesTls(listUrls('listenPeerUrls'));
+  return { ...(servesTls !== null && { servesTls }), ...(servesPeerTls !== null && { servesPeerTls }) };
+}
+
+/** Returns null unless all URLs show the same scheme. */
+function usesTls(urls: readonly string[]): boolean | null {
+  if (urls.length === 0) return null;
+  if (urls.every((url) => url.startsWith('https:'))) return true;
+  return urls.every((url) => url.startsWith('http:')) ? false : null;
 }
 
 function getSetupFacts(pod: LivePod, port: number): Pick<PodFacts, 'setup'> {

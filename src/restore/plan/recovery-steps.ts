@@ -1,5 +1,6 @@
 /* Tells the user how to get a running pod for each member, which a restore needs. Commands are printed, never run. */
 import { formatRepairLink, formatReplacementLink } from '../../decision/messages/repair-page.ts';
+import { formatBreakGlassArguments, SHELL_EXPIRY } from '../../decision/rules/break-glass.ts';
 import { truncateLine } from '../../text/sanitize.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import type { Cause, LostNode, Unreachable } from './unreachable.ts';
@@ -213,7 +214,8 @@ function describePowerOff(unreachable: readonly Unreachable[]): string[] {
 
 /** `moved` lists the members whose pods and unusable PVCs the commands delete. */
 function describeCommands({ isParallel, survivor }: Recovery, moved: readonly Unreachable[], target: Target): string[] {
-  const changes = [...(isParallel ? [] : listOrderCommands(target)), ...listDeletions(moved, target)];
+  const deletions = listDeletions(moved, target);
+  const changes = [...(isParallel ? [] : listOrderCommands(target)), ...deletions];
   if (changes.length === 0) return [];
   const save = survivor === null ? [] : [target.formatCommand('--from', survivor.pod, '--save', survivor.file)];
   const effects = [
@@ -223,6 +225,11 @@ function describeCommands({ isParallel, survivor }: Recovery, moved: readonly Un
     ...(moved.some(hasDeadClaims)
       ? ['replace the PVCs named above with empty ones. Their PersistentVolumes are retained']
       : []),
+    ...(deletions.length === 0
+      ? []
+      : [
+          'override etcd-guard for 15 minutes. If a deletion is denied after a pause, repeat the command before it too',
+        ]),
   ];
   const commands = [...save, ...changes].map((command) => `     ${command}`).join(' &&\n');
   return [
@@ -257,17 +264,17 @@ function listDeletions(unreachable: readonly Unreachable[], { kubectl }: Target)
     cause.kind === 'node-lost' ? selectPod(pod, cause.node.name) : [],
   );
   const retain = `-p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`;
-  // The expiry of an earlier override would keep this one inactive.
-  const breakGlass =
-    "--overwrite etcd-guard.io/break-glass='the node or volume is lost' etcd-guard.io/break-glass-until-";
+  // Each override comes just before its deletion, so that a user who gives up leaves at most one behind.
+  const breakGlass = formatBreakGlassArguments(SHELL_EXPIRY, 'the node or volume is lost');
   return [
     ...(volumeNames.length === 0 ? [] : [`patch pv ${volumeNames.join(' ')} ${retain}`]),
-    ...(claimNames.length === 0 ? [] : [`annotate pvc ${claimNames.join(' ')} ${breakGlass}`]),
-    ...onLostNodes.map((pod) => `annotate ${pod} ${breakGlass}`),
     // One command for each PVC, so that repeating a failed command does not delete another member's new PVC.
-    ...claimNames.map((name) => `delete pvc ${name} --ignore-not-found --wait=false`),
+    ...claimNames.flatMap((name) => [
+      `annotate pvc ${name} ${breakGlass}`,
+      `delete pvc ${name} --ignore-not-found --wait=false`,
+    ]),
     // Delete the pods last. Otherwise the replacement pods would use the old PVCs again.
-    ...onLostNodes.map((pod) => `delete ${pod} --force --wait=false`),
+    ...onLostNodes.flatMap((pod) => [`annotate ${pod} ${breakGlass}`, `delete ${pod} --force --wait=false`]),
     // Older versions of Kubernetes create a missing PVC only together with a new pod.
     ...unreachable.filter(hasDeadClaims).map(({ pod }) => `delete ${selectPod(pod, '')} --wait=false`),
   ].map((command) => `${kubectl} ${command}`);

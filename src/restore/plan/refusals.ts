@@ -149,7 +149,7 @@ ${formatTemplateChange(target)}`;
     case 'stop-rejected':
       return `the image of ${refusal.pod} can't be changed, which is how this command stops etcd: ${refusal.detail}
 If an admission policy denies that, exempt the image ${refusal.image} from the policy.
-If etcd-guard denies it, suspend the EtcdGuard until the restore is done`;
+If etcd-guard denies it, and you mean to stop etcd, suspend the EtcdGuard until the restore is done. It then checks nothing`;
     case 'no-data':
       return `${refusal.source} has no data that can be read. To see what each volume holds, run: ${target.formatCommand()}`;
     case 'bad-source':

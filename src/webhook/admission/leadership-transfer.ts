@@ -64,7 +64,8 @@ export class LeadershipTransfer {
     } catch (error) {
       logIfUnexpected(this.#log, error);
       await this.release();
-      this.#state = { kind: 'failed', cause: getSafeMessage(error) };
+      const isUnsupported = error instanceof EtcdRequestError && error.code === 'unsupported';
+      this.#state = { kind: 'failed', cause: getSafeMessage(error), ...(isUnsupported && { isUnsupported }) };
     }
   }
 

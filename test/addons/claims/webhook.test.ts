@@ -120,15 +120,17 @@ function readEntries(): Readonly<Record<string, unknown>> {
 describe('deleting the PVC of a healthy voter', () => {
   beforeEach(() => void (etcd.listsPeerUrls = true));
 
-  test('with an expired break-glass gets an override that also removes the expiry', async () => {
+  test('with an expired break-glass says so, and gets an override with a new expiry', async () => {
     const annotations = {
       'etcd-guard.io/break-glass': 'old',
       'etcd-guard.io/break-glass-until': '2000-01-01T00:00:00Z',
     };
     api.merge('PersistentVolumeClaim', 'data-etcd-2', { metadata: { annotations } });
-    expect((await answerTo('data-etcd-2')).message).toContain(
-      'kubectl annotate --overwrite pvc data-etcd-2 -n default etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until-\n',
-    );
+    const { message } = await answerTo('data-etcd-2');
+    expect(message).toContain('Its break-glass is not active: it ended at 2000-01-01T00:00:00Z.');
+    const [, until = ''] =
+      /annotate pvc data-etcd-2 .* --overwrite .*break-glass-until=(\S+)/.exec(message ?? '') ?? [];
+    expect(Date.parse(until)).toBeGreaterThan(Date.now());
   });
 
   test('is refused with the commands that replace the member', async () => {

@@ -87,7 +87,7 @@ describe('a scale-down', () => {
       ].join('\n'),
     );
     expect(decideScale('delete target=a voters=(a*,b,c)', 1).message).toMatch(
-      /\nNext: for fewer members, remove them from etcd first: see docs\/repair.md#\S+\nIf you mean/,
+      /\nNext: for fewer members, remove them from etcd first: see docs\/operating.md#shrink\S+\nIf you mean/,
     );
     expect(decideScale('delete target=a voters=(a*,b,c) losing=(a)', 2).message).toContain(
       '[1 of 3 voters would stay healthy besides a, whose data is about to be deleted; it needs 2]',

@@ -129,6 +129,7 @@ describe('every reason', () => {
         Math.max(
           ...out()
             .split('\n')
+            .filter((line) => !/^ *(?:- )?\S*(?:`[^`]+`|https:)\S*$/.test(line))
             .map(({ length }) => length),
         ),
       ).toBeLessThanOrEqual(40);

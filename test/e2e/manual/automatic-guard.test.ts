@@ -126,7 +126,9 @@ describe('everyday tasks', () => {
     await checkout.paste(`kubectl annotate ${kind} ${name} ${expired}`);
     expect(await tryDeletion(`${kind} ${name}`)).toContain(DENIED);
     const names = { ...NAMES, POD: name, PVC: name };
-    await checkout.paste(readInlineCode('docs/refused.md', `kubectl annotate --overwrite ${kind}`, names));
+    await checkout.paste(
+      readInlineCode('docs/refused.md', `kubectl annotate ${kind} ${kind.toUpperCase()} -n NS --overwrite`, names),
+    );
     expect(await tryDeletion(`${kind} ${name}`)).toContain(`"${name}" deleted`);
 
     const remove = readInlineCode(

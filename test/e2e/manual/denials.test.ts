@@ -157,7 +157,7 @@ test('a rollout that adds client TLS ends with the printed commands, and is prot
   const commands = listPrintedCommands(denial);
   expect(commands[0]).toBe(readInlineCommand(/"suspend":true/));
 
-  await run(commands.join('\n'));
+  for (const command of commands) await run(command);
   const protection = { spec: { suspend: false, members: { tls: {} } }, status: { health: '3/3' } };
   await waitForGuard(protection);
   const leader = String((await readGuard()).status?.['leader']);

@@ -57,6 +57,7 @@ const SNAPSHOT = {
       mayHideOptions: false,
       etcd: {
         listenClientUrls: null,
+        listenPeerUrls: null,
         dataDir: null,
         walDir: null,
         configFile: null,

@@ -138,9 +138,8 @@ spec:
         (variables.isGarbageCollector && has(variables.target.metadata.ownerReferences) ?
         'To keep the PVC, remove its owner reference: kubectl patch ' + variables.claim +
         ' --type=merge -p \'{"metadata":{"ownerReferences":null}}\' ; to' : 'To') +
-        ' delete only this PVC, and lose its data: kubectl annotate --overwrite ' + variables.claim +
-        ' etcd-guard.io/break-glass="REASON"' +
-        ('etcd-guard.io/break-glass-until' in variables.annotations ? ' etcd-guard.io/break-glass-until-' : '') +
+        ' delete only this PVC, and lose its data: kubectl annotate ' + variables.claim +
+        ' --overwrite etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until="$(TZ=UTC-0:15 date +%FT%TZ)"' +
         ' ; to delete all data, first ' + variables.lift
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -85,7 +85,7 @@ spec:
         Next: move leadership first and wait until the label has followed, or delete a follower.
         Override (writes may stall), then delete it again:
         kubectl annotate pod ' + oldObject.metadata.name + ' -n ' + oldObject.metadata.namespace +
-        ' etcd-guard.io/break-glass="REASON"'
+        ' --overwrite etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until="$(TZ=UTC-0:15 date +%FT%TZ)"'
       message: >-
         The pod is labelled etcd-guard.io/role: leader. Reason: LeaderProtected. Next: move leadership first and
         wait until the label has followed, or delete a follower.
