@@ -25,6 +25,8 @@ jobs:
             nodes: rollouts audit-mode trial-report
           - name: outages
             nodes: power-loss partition both-replicas-lost restart-all
+          - name: late statuses, TLS and overrides
+            nodes: slow-hook slow-hook-on-pvc tls-for-peers tls-for-clients abandoned-recovery
           - name: repairs with spare nodes
             nodes: repair-one-lost repair-in-audit-mode repair-two-lost repair-two-cut-off
           - name: repairs without spare nodes

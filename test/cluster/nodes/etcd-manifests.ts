@@ -5,6 +5,10 @@ import { writeKustomization } from '../driver/kustomization.ts';
 export interface EtcdVariant {
   /** Leaves out its PodDisruptionBudget. */
   readonly withoutBudget?: boolean;
+  /** Its pods stay on a lost node for Kubernetes' usual 300 s. */
+  readonly withDefaultTolerations?: boolean;
+  /** A JSON patch for its StatefulSet. */
+  readonly patch?: readonly object[];
 }
 
 /** Otherwise the pods of a lost node are deleted after 300 s. */
@@ -34,6 +38,11 @@ const NO_BUDGET = {
   }),
 };
 
+export const ON_EMPTY_DIRS = [
+  { op: 'remove', path: '/spec/volumeClaimTemplates' },
+  { op: 'add', path: '/spec/template/spec/volumes', value: [{ name: 'data', emptyDir: {} }] },
+];
+
 function chooseImage(): object[] {
   const value = process.env['ETCD_IMAGE'];
   if (!value) return [];
@@ -42,11 +51,19 @@ function chooseImage(): object[] {
 }
 
 /** Writes a kustomization of etcd for a namespace, and returns its directory. */
-export function writeEtcdManifests(namespace: string, { withoutBudget }: EtcdVariant): string {
+export function writeEtcdManifests(
+  namespace: string,
+  { withoutBudget, withDefaultTolerations, patch }: EtcdVariant,
+): string {
   return writeKustomization({
     namespace,
     resources: ['deploy/overlays/etcd/auto-protect'],
     components: ['deploy/etcd/components/one-per-node'],
-    patches: [SHORT_TOLERATIONS, ...chooseImage(), ...(withoutBudget ? [NO_BUDGET] : [])],
+    patches: [
+      ...(withDefaultTolerations ? [] : [SHORT_TOLERATIONS]),
+      ...(patch ? [{ target: { kind: 'StatefulSet' }, patch: stringify(patch) }] : []),
+      ...chooseImage(),
+      ...(withoutBudget ? [NO_BUDGET] : []),
+    ],
   });
 }

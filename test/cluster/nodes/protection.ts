@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { MEMBERS } from '../driver/etcd.ts';
+import { attempt, kubectl } from '../driver/programs.ts';
 import { log } from '../driver/scope.ts';
 import { waitUntil } from '../driver/wait.ts';
 import type { Stage } from './scenario.ts';
@@ -50,5 +51,20 @@ export async function awaitProtection(stage: Stage): Promise<void> {
     const leader = await etcd.findLeader();
     const verdicts = await Promise.all(MEMBERS.map((member) => requestDeletion(stage, member, { dryRun: true })));
     return MEMBERS.every((member, index) => verdicts[index] === (member === leader ? 'denied' : 'allowed'));
+  });
+}
+
+/** Waits until the dry run of a deletion is denied with this text, and returns the denial. `object` is `KIND/NAME`. */
+export function awaitDenial({ etcd }: Stage, object: string, text: string): Promise<string> {
+  return waitUntil(`the denial for ${object} says "${text}"`, async () => {
+    const { output } = await attempt('kubectl', ['delete', object, '-n', etcd.namespace, '--dry-run=server']);
+    return output.includes(text) && output;
+  });
+}
+
+/** Waits until `kubectl get etcdguards` shows this REASON, or until it no longer does. */
+export async function awaitReason({ etcd }: Stage, reason: string, isShown = true): Promise<void> {
+  await waitUntil(`REASON is ${isShown ? '' : 'not '}${reason}`, async () => {
+    return (await kubectl('get', 'etcdguards', '-n', etcd.namespace)).includes(reason) === isShown;
   });
 }

@@ -1,10 +1,23 @@
 import type { Scenario } from '../scenario.ts';
+import { ABANDONED_RECOVERY } from './abandoned-recovery.ts';
 import { AUDIT } from './audit.ts';
 import { DRAINS } from './drains.ts';
+import { LATE_STATUSES } from './late-status.ts';
 import { OUTAGES } from './outages.ts';
 import { REPAIRS } from './repairs.ts';
 import { ROLLOUTS } from './rollouts.ts';
+import { TLS_SWITCHES } from './tls-switch.ts';
 import { TRIAL_REPORT } from './trial-report.ts';
 
 /** Outages come last: they leave the API server with dead connections, on which a drain would abort. */
-export const SCENARIOS: readonly Scenario[] = [...DRAINS, ROLLOUTS, AUDIT, TRIAL_REPORT, ...OUTAGES, ...REPAIRS];
+export const SCENARIOS: readonly Scenario[] = [
+  ...DRAINS,
+  ROLLOUTS,
+  AUDIT,
+  TRIAL_REPORT,
+  ...LATE_STATUSES,
+  ...TLS_SWITCHES,
+  ...OUTAGES,
+  ABANDONED_RECOVERY,
+  ...REPAIRS,
+];

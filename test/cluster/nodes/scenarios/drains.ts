@@ -21,7 +21,7 @@ async function drainOneByOne(stage: Stage): Promise<void> {
  * A node is uncordoned once its member is gone and etcd has taken a write without it. Waiting for the end of its drain
  * could deadlock: with all nodes cordoned, the PDB of etcd-guard keeps its last replica, which may be on that node.
  */
-async function drainAtOnce(stage: Stage): Promise<void> {
+export async function drainAtOnce(stage: Stage, drained = stage.nodes.active): Promise<void> {
   const { nodes, etcd, writer } = stage;
   const reopen = async (node: string, signal: AbortSignal): Promise<void> => {
     const member = etcd.getMemberOn(node);
@@ -35,7 +35,7 @@ async function drainAtOnce(stage: Stage): Promise<void> {
   await nodes.scheduleOnlyOn([]);
   await awaitOldVolumesGone(stage);
   await keepingQuorum(stage, (signal) =>
-    Promise.all(nodes.active.flatMap((node) => [drain(node, signal), reopen(node, signal)])),
+    Promise.all(drained.flatMap((node) => [drain(node, signal), reopen(node, signal)])),
   );
 }
 

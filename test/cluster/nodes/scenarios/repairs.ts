@@ -16,7 +16,7 @@ import type { Scenario, Stage } from '../scenario.ts';
 type Loss = 'kill' | 'cut';
 
 /** Loses the nodes of these members, and returns them once Kubernetes has noticed. */
-async function loseNodes({ nodes, etcd }: Stage, members: readonly string[], loss: Loss): Promise<string[]> {
+export async function loseNodes({ nodes, etcd }: Stage, members: readonly string[], loss: Loss): Promise<string[]> {
   const lost = members.map((member) => getNode(etcd.pods.get(member)));
   await Promise.all(lost.map((node) => nodes[loss](node)));
   await Promise.all(lost.map((node) => nodes.awaitLost(node)));
