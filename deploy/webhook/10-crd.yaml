@@ -560,10 +560,11 @@ spec:
                   type: string
                   description: >-
                     The reason of the most severe condition that is not True. Absent if there is none. The
-                    order of severity is DataKept, Accepted, InForce, Writable, Progressing, Reachable,
-                    Healthy (without a leader), ServiceFound, Healthy, Resilient, Injects, Authenticated.
-                    Until a quorum has been seen, Injects comes right after InForce, because the EtcdGuard
-                    may exist only for injection.
+                    order of severity is DataKept, RestoreFinished, Accepted, InForce, Writable,
+                    Progressing, Reachable, Healthy (without a leader), ServiceFound, Healthy, Resilient
+                    (lost voters, or a learner that is behind), OverridesEnded, Resilient, Injects,
+                    Authenticated. Until a quorum has been seen, Injects comes right after InForce, because
+                    the EtcdGuard may exist only for injection.
                   minLength: 1
                   maxLength: 1024
                   pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$'
@@ -1014,8 +1015,10 @@ spec:
                     PVCs, or the owner of their PVCs, are being deleted. Writable: etcd has an alarm.
                     Progressing: etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service
                     does not exist. Authenticated: etcd has authentication on, and spec.members.auth is not
-                    set. Auditing is present only in audit mode, and is then True. In that mode, the other
-                    conditions describe what would be protected.
+                    set. RestoreFinished: a run of etcd-guard restore is in progress, or was interrupted.
+                    OverridesEnded: one of the pods or PVCs has an active break-glass annotation. Auditing
+                    is present only in audit mode, and is then True. In that mode, the other conditions
+                    describe what would be protected.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:
@@ -1026,7 +1029,8 @@ spec:
                         type: string
                         description: >-
                           Reachable, Healthy, Accepted, Resilient, InForce, DeletionProtected, Injects,
-                          DataKept, Writable, Progressing, ServiceFound, Authenticated or Auditing.
+                          DataKept, Writable, Progressing, ServiceFound, Authenticated, RestoreFinished,
+                          OverridesEnded or Auditing.
                         minLength: 1
                         maxLength: 316
                       status:

@@ -10,7 +10,7 @@ export const ADD_ONS: readonly AddOn[] = [
   { serveKubernetes: () => import('./claims/webhook.ts'), metricDescriptions: () => import('./claims/metrics.ts') },
   { serveKubernetes: () => import('./locks/serve.ts'), metricDescriptions: () => import('./locks/cluster/metrics.ts'), listObjects: () => import('./locks/list-locks.ts'), crd: () => import('./locks/cluster/schema.ts') },
   { serveKubernetes: () => import('./injection/serve.ts'), metricDescriptions: () => import('./injection/cluster/metrics.ts') },
-  { serveKubernetes: () => import('./discovery/auto/serve.ts'), metricDescriptions: () => import('./discovery/auto/metrics.ts'), init: () => import('./discovery/init/init.ts'), listEtcdNames: () => import('./discovery/clusters.ts'), listSkippedClusters: () => import('./discovery/auto/skipped.ts') },
+  { serveKubernetes: () => import('./discovery/auto/serve.ts'), metricDescriptions: () => import('./discovery/auto/metrics.ts'), init: () => import('./discovery/init/init.ts'), listEtcdNames: () => import('./discovery/clusters.ts'), listSkippedClusters: () => import('./discovery/auto/skipped.ts'), searchUnguardedClusters: () => import('./discovery/search.ts') },
   { servePage: () => import('./page/status-page.ts') },
   { serveFiles: () => import('./files/serve.ts'), openGuardFiles: () => import('./files/commands.ts') },
 ];

@@ -1,7 +1,7 @@
 import type { Stored } from '../kubernetes/api/api.ts';
 import type { Pod } from '../objects/pod.ts';
 import type { GuardAccess, CommandApi } from './guards/access.ts';
-import type { ObjectReport, SkippedCluster } from './status/report.ts';
+import type { ObjectReport, SkippedCluster, UnguardedCluster } from './status/report.ts';
 import type { ConfigOf } from './options.ts';
 import type { Streams } from './streams.ts';
 
@@ -34,6 +34,8 @@ export interface CommandHooks {
   readonly listObjects: (api: CommandApi, namespace: string | null, nowMs: number) => Promise<readonly ObjectReport[]>;
   /** Lists the etcd clusters that were found, but got no EtcdGuard. A null namespace means all namespaces. */
   readonly listSkippedClusters: (api: CommandApi, namespace: string | null) => Promise<readonly SkippedCluster[]>;
+  /** Searches the pods for etcd clusters that no EtcdGuard selects. A null namespace means all namespaces. */
+  readonly searchUnguardedClusters: (api: CommandApi, namespace: string | null) => Promise<readonly UnguardedCluster[]>;
 }
 
 /** Maps each hook of an add-on to a function that imports the module exporting it. */

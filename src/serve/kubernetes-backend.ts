@@ -23,6 +23,7 @@ import { readProtection } from '../kubernetes/guards/unprotected-pods.ts';
 import { createOperatorCheck } from '../kubernetes/members/operator-check.ts';
 import { readUnprotectedClaims } from '../status/deletion-protection.ts';
 import { buildGuardSnapshot } from '../status/guard-snapshot.ts';
+import { readLeftovers } from '../status/leftovers/read.ts';
 import { NodeCache } from '../status/placement.ts';
 import { observe, type StatusSource } from '../status/observation.ts';
 import type { Logger } from '../telemetry/logger.ts';
@@ -171,8 +172,19 @@ function createStatusSource(
       const scope = readWebhookScope(configurationApi, webhookConfiguration);
       const pods = resolved.snapshot?.livePods ?? [];
       const protection = await readProtection(reader.api, namespace, scope, pods);
-      const [nodes, unprotectedClaims] = await Promise.all([nodeCache.read(pods), readUnprotectedClaims(resolved)]);
-      const guardWithContext = { ...resolved, namespaceGuards: listGuards(), nodes, unprotectedClaims, ...protection };
+      const [nodes, unprotectedClaims, leftovers] = await Promise.all([
+        nodeCache.read(pods),
+        readUnprotectedClaims(resolved),
+        readLeftovers(resolved),
+      ]);
+      const guardWithContext = {
+        ...resolved,
+        namespaceGuards: listGuards(),
+        nodes,
+        unprotectedClaims,
+        leftovers,
+        ...protection,
+      };
       return observe(buildGuardSnapshot(guardWithContext), { source });
     },
     close: () => reader.close(),

@@ -14,6 +14,7 @@ import {
   type ConditionState,
 } from '../kubernetes/api/metav1.ts';
 import { describeChartUpgrade } from '../text/chart-value.ts';
+import type { Leftovers } from './leftovers/leftovers.ts';
 import type { Placement } from './placement.ts';
 import type { CachedGuard } from './watched-guards.ts';
 
@@ -35,6 +36,8 @@ interface GuardContext extends Protection {
   readonly nodes?: Placement['nodes'];
   /** The result of `readUnprotectedClaims`. */
   readonly unprotectedClaims?: UnprotectedClaims;
+  /** The result of `readLeftovers`. */
+  readonly leftovers?: Leftovers;
 }
 
 /** The Accepted condition, which does not depend on etcd's answers. */

@@ -24,6 +24,7 @@ import { STATUS_COLUMNS } from '../kubernetes/guards/guard-resource-schema.ts';
 import { buildWritableCondition, describeAlarm } from './alarms.ts';
 import { buildDataKeptCondition } from './data-kept.ts';
 import { describeNoPodSelected, type AcceptedCondition } from './accepted-condition.ts';
+import { LEFTOVER_CONDITIONS, NO_LEFTOVERS, type LeftoverConditions } from './leftovers/leftovers.ts';
 import type { Placement } from './placement.ts';
 import { findWeaknesses } from './weaknesses.ts';
 import { describeCause, summarizeHealthProblem } from '../decision/messages/causes.ts';
@@ -58,6 +59,7 @@ const CONDITION_TYPES = [
   'ServiceFound',
   'DeletionProtected',
   'Authenticated',
+  ...LEFTOVER_CONDITIONS,
 ] as const;
 
 /** metav1.Condition. */
@@ -126,7 +128,7 @@ export interface WorkloadConditions {
 }
 
 /** What a status needs besides the view. Each condition is null for guards that it does not apply to. */
-interface StatusExtras extends WorkloadConditions {
+interface StatusExtras extends WorkloadConditions, LeftoverConditions {
   readonly InForce: ConditionState | null;
   readonly Injects: ConditionState | null;
   readonly DeletionProtected: ConditionState | null;
@@ -156,6 +158,7 @@ export function buildClusterStatus(
     Authenticated: null,
     DataKept: null,
     DeletionProtected: null,
+    ...NO_LEFTOVERS.conditions,
     hasSeenQuorum: true,
   },
 ): ClusterStatus {
@@ -233,16 +236,18 @@ export function withTransitionTimes(
  * The order in which conditions that are not True supply `status.reason`, most severe first. An entry is a condition
  * type, or a reason that ranks apart from its condition.
  * - DataKept is first, because imminent data loss is the worst problem.
+ * - RestoreFinished is next, because a restore explains the outage, and even that there is no pod.
  * - Accepted and InForce follow, because a guard that fails either might protect nothing.
  * - Progressing precedes the conditions about etcd's health, because its reason also says why the rollout is blocked.
  * - Reachable precedes Healthy, because the health of an unreachable cluster is unknown.
  * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy. ServiceFound follows NoLeader and
  *   LeaderUnclear, so that it does not hide a lost quorum.
- * - DataNotPersistent, QuorumOnOneNode and Authenticated are last, because they may stay for good and would hide what
- *   follows them.
+ * - OverridesEnded follows the problems of etcd's health, for whose repair an override is usually set.
+ * - TooFewVoters and the entries after it are last, because they may stay for good and would hide what follows them.
  */
 const SEVERITY_ORDER: readonly string[] = [
   'DataKept',
+  'RestoreFinished',
   'Accepted',
   'InForce',
   'Writable',
@@ -254,6 +259,8 @@ const SEVERITY_ORDER: readonly string[] = [
   'ServiceFound',
   'Healthy',
   'Resilient',
+  'OverridesEnded',
+  'TooFewVoters',
   'Injects',
   'DataNotPersistent',
   'QuorumOnOneNode',
@@ -263,7 +270,7 @@ const SEVERITY_ORDER: readonly string[] = [
  * A guard that has never seen a quorum might be used only to inject files into pods (`spec.inject`), so the Injects
  * condition moves up to follow InForce.
  */
-const SEVERITY_ORDER_BEFORE_QUORUM = SEVERITY_ORDER.toSpliced(3, 0, 'Injects');
+const SEVERITY_ORDER_BEFORE_QUORUM = SEVERITY_ORDER.toSpliced(SEVERITY_ORDER.indexOf('InForce') + 1, 0, 'Injects');
 
 function findMostSevereReason(conditions: readonly ObservedCondition[], hasSeenQuorum: boolean): string | null {
   const failing = conditions.filter(({ status }) => status !== 'True');

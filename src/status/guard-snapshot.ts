@@ -16,6 +16,7 @@ import {
 } from './cluster-status.ts';
 import { buildDeletionProtectedCondition } from './deletion-protection.ts';
 import { buildInForceCondition } from './in-force.ts';
+import { NO_LEFTOVERS } from './leftovers/leftovers.ts';
 import type { GuardSnapshot } from './observation.ts';
 import type { Placement } from './placement.ts';
 import { readDirectoryNotes } from './directory-notes.ts';
@@ -27,12 +28,13 @@ import { buildAcceptedCondition, type GuardWithContext } from './accepted-condit
  * answers in the same way as the status reconciler does.
  */
 export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
-  const { object, cluster, snapshot, protectionGap } = resolved;
+  const { object, cluster, snapshot, protectionGap, leftovers = NO_LEFTOVERS } = resolved;
   return {
     object,
     cluster,
     pods: (snapshot?.livePods ?? []).toSorted((a, b) => compareNames(a.name, b.name)),
     protectionGap,
+    leftovers,
     accepted: buildAcceptedCondition(resolved),
     buildStatus: (roundResult, now) => buildGuardStatus(resolved, roundResult, now),
     readDirectoryNotes: () => readDirectoryNotes(snapshot),
@@ -58,6 +60,7 @@ export function buildGuardStatus(
   const InForce = buildInForceCondition(guard.policy, hasSeenQuorum, observedCluster);
   const extras = {
     ...workloadConditions,
+    ...(resolved.leftovers ?? NO_LEFTOVERS).conditions,
     InForce,
     Injects: buildInjectsCondition(resolved),
     DeletionProtected: buildDeletionProtectedCondition(resolved.object, resolved.unprotectedClaims),

@@ -1,7 +1,7 @@
 import { isDenialReason, type DenialReason } from '../decision/denial-reasons.ts';
 import { formatRetryCommand } from '../decision/messages/guard-command.ts';
 import type { Caller, Reason } from '../decision/situation.ts';
-import { API_TIMEOUT_MS, nullIfUnreadable, type ApiGetter } from '../kubernetes/api/api.ts';
+import { API_TIMEOUT_MS, nullIfUnreadable } from '../kubernetes/api/api.ts';
 import { buildFalseCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import { isStatefulSet, statefulSetsIn } from '../kubernetes/api/resources.ts';
 import type { ClusterSnapshot } from '../kubernetes/guards/cluster-reader.ts';
@@ -24,7 +24,6 @@ const STATEFUL_SET_CONTROLLER: Caller = {
 };
 
 interface RolloutContext {
-  readonly api: ApiGetter;
   readonly readMinorVersion: () => Promise<number>;
   readonly source: GuardSource;
   readonly recordEvent: RecordEvent;
@@ -84,10 +83,10 @@ export class RolloutMonitor {
   }
 
   async #readPending(
-    { guard: { namespace }, livePods }: ClusterSnapshot,
+    { guard: { namespace }, livePods, api }: ClusterSnapshot,
     wasHeld: boolean,
   ): Promise<readonly PendingDeletion[]> {
-    const { api, readMinorVersion } = this.#context;
+    const { readMinorVersion } = this.#context;
     const names = new Set(livePods.flatMap(({ owner }) => (owner && isStatefulSet(owner) ? owner.name : [])));
     const sets = await Promise.all(
       Array.from(names, async (name) => {

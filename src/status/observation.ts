@@ -20,6 +20,7 @@ import {
   overrideIfUnprotected,
 } from './dry-run.ts';
 import type { AcceptedCondition } from './accepted-condition.ts';
+import type { Leftovers } from './leftovers/leftovers.ts';
 import type { OverallHealth } from './weaknesses.ts';
 import { describeCause } from '../decision/messages/causes.ts';
 
@@ -39,6 +40,8 @@ export interface GuardSnapshot {
   /** Why deletions of these pods are not reviewed. Null if no such gap is known. */
   readonly protectionGap: ProtectionGap | null;
   readonly accepted: AcceptedCondition;
+  /** Absent for guards from files. */
+  readonly leftovers?: Leftovers;
   /** Builds the status from etcd's answers (null if etcd was not asked). `now` is RFC 3339. */
   readonly buildStatus: (roundResult: RoundResult | null, now: string) => ClusterStatus;
   /** Reads whether a data directory would block a recovery. Absent for guards from files. */

@@ -19,6 +19,7 @@ import { buildGuardStatus, getStoredWorkloadConditions } from './guard-snapshot.
 import type { ClusterStatus, WorkloadConditions } from './cluster-status.ts';
 import { readDeletedOwnerCondition } from './deleted-owners.ts';
 import { RolloutMonitor } from './held-rollout.ts';
+import { readLeftovers } from './leftovers/read.ts';
 import { readAuthenticatedCondition } from './missing-credentials.ts';
 import { readServiceFoundCondition } from './missing-service.ts';
 import { withMode } from './mode.ts';
@@ -220,12 +221,7 @@ export class StatusReconciler {
       rollouts:
         mode === 'audit'
           ? null
-          : new RolloutMonitor({
-              api: reader.api,
-              readMinorVersion,
-              source: new KubernetesSource(reader),
-              recordEvent,
-            }),
+          : new RolloutMonitor({ readMinorVersion, source: new KubernetesSource(reader), recordEvent }),
     };
     this.#states.set(key, state);
     return state;
@@ -307,12 +303,13 @@ export class StatusReconciler {
     const pods = resolved.snapshot?.livePods ?? [];
     const { protectionGap, closedByName } = this.#namespaces.findProtection(guard.namespace, pods);
     const round = askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs });
-    const [roundResult, workload, Authenticated, nodes, unprotectedClaims] = await Promise.all([
+    const [roundResult, workload, Authenticated, nodes, unprotectedClaims, leftovers] = await Promise.all([
       round,
       this.#readWorkloadConditions(resolved, protectionGap, state, round),
       readAuthenticatedCondition(resolved, round, { keepOpenMs }),
       this.#nodes.read(pods),
       readUnprotectedClaims(resolved),
+      readLeftovers(resolved, { writesStatus: true }),
     ]);
     // Stop if the guard was deleted meanwhile. Going on would recreate its metrics.
     if (this.#states.get(key) !== state) return;
@@ -325,6 +322,7 @@ export class StatusReconciler {
         isInjectionInstalled,
         nodes,
         unprotectedClaims,
+        leftovers,
       },
       failure === undefined ? roundResult : null,
       new Date().toISOString(),

@@ -1,3 +1,4 @@
+import { hasLeftovers } from './leftovers/leftovers.ts';
 import { describeProblems } from './problems.ts';
 import type { OverallHealth } from './weaknesses.ts';
 import type { NamespacedName } from '../kubernetes/guards/names.ts';
@@ -84,7 +85,7 @@ const SAFETY_CONDITIONS: ReadonlySet<string> = new Set(['Accepted', 'Resilient']
 function getStoredHealth(stored: GuardStatus): OverallHealth {
   const { conditions = [] } = stored;
   const isUnsafe = conditions.some(({ type, status }) => status === 'False' && SAFETY_CONDITIONS.has(type));
-  if (isUnsafe || describeProblems(stored).length > 0) return 'trouble';
+  if (isUnsafe || hasLeftovers(conditions) || describeProblems(stored).length > 0) return 'trouble';
   const healthy = conditions.find(({ type }) => type === 'Healthy');
   if (healthy === undefined) return 'unknown';
   return healthy.status === 'True' ? 'fine' : 'trouble';

@@ -302,7 +302,7 @@ describe('the command line against a cluster', () => {
       await api.apply(buildGuard('second', 'etcd'));
       const result = await runEtcdGuard(['status', 'etcd']);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
-      expect(result.stdout).toMatch(/^shop\/etcd +etcd-\d +3\/3 +2 +0 +Enforce$/m);
+      expect(result.stdout).toMatch(/^shop\/etcd +etcd-\d +3\/3 +2 +0 +Enforce +OverlapsAnotherGuard$/m);
       expect(result.stdout).toContain(
         '\nshop/etcd: EtcdGuard second has some of its pods too, so their deletion is denied: only one EtcdGuard may select a pod.\n',
       );
@@ -949,7 +949,7 @@ describe('the command line against a cluster', () => {
       return /names no leader.*QuorumLost/.test(result.stdout) ? result : undefined;
     });
     expect(lost).toMatchObject({ exitCode: 3, stderr: '' });
-    expect(lost.stdout).toMatch(/^shop\/etcd +none +0\/3 +2 +0 +Enforce$/m);
+    expect(lost.stdout).toMatch(/^shop\/etcd +none +0\/3 +2 +0 +Enforce +NoAgreedMemberList$/m);
     expect(lost.stdout).toContain(
       '\nshop/etcd: Voters and quorum are those of the last member list that a quorum agreed on',
     );

@@ -77,7 +77,7 @@ describe('an API server behind a proxy', () => {
   const FINE = {
     theirs: 0,
     ours: 0,
-    said: 'etcd-guard: no EtcdGuard in any namespace (the record of a trial is deleted with its EtcdGuard)\n',
+    said: 'etcd-guard: no EtcdGuard in any namespace, so no etcd cluster is protected\n',
   };
 
   test.each(['HTTPS_PROXY', 'https_proxy'])(

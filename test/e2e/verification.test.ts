@@ -63,7 +63,7 @@ describe('etcd-guard status', { timeout: 180_000 }, () => {
       stdout: expect.stringMatching(
         /Turn on autoProtect\.secrets, or run: .*init etcd -n locked \| kubectl apply -f -/,
       ),
-      stderr: 'etcd-guard: no EtcdGuard in any namespace (the record of a trial is deleted with its EtcdGuard)\n',
+      stderr: 'etcd-guard: no EtcdGuard in any namespace, so no etcd cluster is protected\n',
     });
     expect(JSON.parse(await readOutput(GUARD_USER, '-A', '-o', 'json'))).toMatchObject({
       items: [],
@@ -83,8 +83,8 @@ describe('etcd-guard status', { timeout: 180_000 }, () => {
       .poll(() => runStatus('few', '-A'), POLL)
       .toStrictEqual({
         exitCode: 0,
-        stdout: '',
-        stderr: expect.stringMatching(/auto-protect has skipped are not shown: missing permission "list" on "events"/),
+        stdout: expect.stringMatching(/^locked\/etcd +StatefulSet +NoEtcdGuard$/m),
+        stderr: expect.stringMatching(/skipping etcd clusters are not shown: missing permission "list" on "events"/),
       });
   });
 
@@ -99,7 +99,7 @@ describe('etcd-guard status', { timeout: 180_000 }, () => {
         exitCode: 0,
         stderr: expect.stringMatching(/^.*"events".*\n$/),
       });
-      expect(stdout).toMatch(/^open\/etcd +etcd-\d +3\/3 +2 +1 +Audit$/m);
+      expect(stdout).toMatch(/^open\/etcd +etcd-\d +3\/3 +2 +1 +Audit\b/m);
       expect(stdout).toMatch(/ Leader .* would deny \(LeaderProtected\)$/m);
       expect(stdout).toContain('open/etcd: Not protected: etcd-guard is in audit mode');
       const json = await readOutput('few', '-n', 'open', `--via=${via}`, '-o', 'json');
@@ -112,7 +112,7 @@ describe('etcd-guard status', { timeout: 180_000 }, () => {
 
   test('shows enforcing after the switch, and no longer lists the etcd once it is protected', async () => {
     await cluster.install('autoProtect.secrets=true');
-    const rows = /^locked\/etcd +etcd-0 +1\/1 .* Enforce$.*^open\/etcd +etcd-\d +3\/3 +2 +1 +Enforce$/ms;
+    const rows = /^locked\/etcd +etcd-0 +1\/1 .* Enforce\b.*^open\/etcd +etcd-\d +3\/3 +2 +1 +Enforce\b/ms;
     await expect.poll(() => readOutput(GUARD_USER, '-A'), POLL).toMatch(rows);
     expect(await kubectl('get events -n locked')).toContain('NeedsSecrets');
     const [current, trial] = (await readOutput(GUARD_USER, '-A')).split('open/etcd: The trial recorded ');

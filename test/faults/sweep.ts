@@ -2,9 +2,15 @@
 import { expect, onTestFinished, vi } from 'vitest';
 import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
 import { getDeletionProtection } from '../../src/kubernetes/guards/deletion-protection.ts';
-import { getRawLedger, parseGuard, parseSelector } from '../../src/kubernetes/guards/guard-resource.ts';
+import {
+  getRawLedger,
+  parseGuard,
+  parseGuardStatus,
+  parseSelector,
+} from '../../src/kubernetes/guards/guard-resource.ts';
 import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
 import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
+import { LEFTOVER_CONDITIONS } from '../../src/status/leftovers/leftovers.ts';
 import { inject, listInjections, RIVAL_CLAIM, type Injection } from './faults.ts';
 import type { Step } from './steps.ts';
 import { REVIEW_TIMEOUT_MS, GuardedStatefulSet } from './guarded-stateful-set.ts';
@@ -42,9 +48,11 @@ const EXCEPTIONS: readonly RegExp[] = [
   /by envFrom misses its PVC: get configmaps is forbidden: allowed$/,
   // A PVC that can't be read may exist. If it does not, the garbage collector takes it off the owners.
   /^a deleted PVC: get persistentvolumeclaims .*: \+owner/,
+  // A condition that is kept without the permission to check it would never end.
+  /^a reported restore and override: \w+ (persistentvolumeclaims|statefulsets) is forbidden: -(RestoreF|OverridesE)/,
 ];
 
-/** Lists what the EtcdGuard holds that protects the quorum or data, and its record of a trial. */
+/** Lists what the EtcdGuard holds that protects the quorum or data, its record of a trial, and its leftovers. */
 function listState({ api }: GuardedStatefulSet, sinceMs: number): readonly string[] {
   const guard = api.find('EtcdGuard', 'etcd');
   if (guard === null) return [];
@@ -57,6 +65,7 @@ function listState({ api }: GuardedStatefulSet, sinceMs: number): readonly strin
     ...Object.keys(getRawLedger(guard)).map((uid) => `reservation ${uid}`),
     ...listRecentEntries(guard, sinceMs).map((uid) => `recent ${uid}`),
     ...listTrial(guard),
+    ...LEFTOVER_CONDITIONS.filter((name) => parseGuardStatus(guard).conditions?.some(({ type }) => type === name)),
   ];
 }
 

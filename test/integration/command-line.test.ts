@@ -459,7 +459,7 @@ describe('against a real cluster', () => {
       const all = await runEtcdGuard('status', '-A', `--guards=${guards}`);
       expect(all).toMatchObject({ exitCode: 3, stderr: '' });
       expect(all.stdout).toContain('default/etcd');
-      expect(all.stdout).toMatch(/elsewhere\/other +\? +\? +\? +0\n/);
+      expect(all.stdout).toMatch(/elsewhere\/other +\? +\? +\? +0 +NoAgreedMemberList\n/);
     });
 
     test('is not blocked by a member that never answers', async () => {

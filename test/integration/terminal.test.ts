@@ -113,6 +113,7 @@ describe('in a real terminal', () => {
         await until('three pictures', async () => (await readFile(drawn, 'utf8')).split('Refreshed').length > 3);
         const screen = await shell.readScreen();
         expect(screen).toMatch(/^kube-system\/etcd-production +\S+ +2\/3 /m);
+        expect(screen).toContain('REASON: NotAllVotersHealthy');
         expect(screen).not.toContain('NOT REFRESHED');
       } finally {
         cluster.resumeMember(name);

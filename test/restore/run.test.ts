@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
+import { Arguments } from '../../src/cli/options/arguments.ts';
+import { RESTORE } from '../../src/cli/options/restore.ts';
 import { LOCK_ANNOTATION } from '../../src/restore/plan/record.ts';
 import { StepError } from '../../src/restore/run/ports.ts';
+import { buildRestoreFinishedCondition } from '../../src/status/leftovers/restore.ts';
+import { toStringMap } from '../../src/text/json.ts';
 import { FROM_ARCHIVE, FROM_FILE, runCommand, type Call } from './fake-ports.ts';
 import { IMAGE } from './objects.ts';
 import { LAST_NIGHT, OLD, SimulatedMembers } from './simulated-members.ts';
@@ -46,6 +50,20 @@ test('refuses to work beside a run that renews its lock, but lists', async () =>
   expect(await runCommand(simulated, FROM_MEMBER, { before })).toMatchObject(outcome(1, 'another run is at work'));
   expect(await runCommand(simulated, { kind: 'list' }, { before })).toMatchObject(outcome(0, 'has the most data'));
   expect([simulated.stops, simulated.version]).toEqual([0, 0]);
+});
+
+test('is resumed by the command that the status prints after an interruption', async () => {
+  const simulated = new SimulatedMembers();
+  const identity = { namespace: 'shop', name: 'kv', uid: 'uid', resourceVersion: '1' };
+  const readCondition = () =>
+    buildRestoreFinishedCondition([{ metadata: { ...identity, annotations: toStringMap(simulated.annotations) } }]);
+  await runCommand(simulated, FROM_MEMBER, killInSwap(simulated, 'kv-1'));
+  const [, words = ''] = /`etcd-guard restore (.*?)`/.exec(readCondition()?.message ?? '') ?? [];
+  const args = new Arguments(RESTORE, words.split(' '));
+  const { namespace, name, from } = RESTORE.parse(args);
+  expect([namespace, name, ...args.problems]).toEqual(['shop', 'kv']);
+  expect(await runCommand(simulated, { kind: 'restore', source: from ?? '' })).toMatchObject(outcome(0, 'Resuming'));
+  expect(readCondition()).toBeNull();
 });
 
 test('writes its record again after the StatefulSet was replaced', async () => {

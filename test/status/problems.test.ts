@@ -9,6 +9,7 @@ import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.
 import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
 import { readUnprotectedClaims } from '../../src/status/deletion-protection.ts';
 import { buildGuardSnapshot } from '../../src/status/guard-snapshot.ts';
+import { readLeftovers } from '../../src/status/leftovers/read.ts';
 import { observe } from '../../src/status/observation.ts';
 import { StatusReconciler } from '../../src/status/status-reconciler.ts';
 import { toCachedGuard, watchGuards } from '../../src/status/watched-guards.ts';
@@ -160,7 +161,14 @@ async function readNotes(): Promise<string> {
 async function readReports() {
   const resolved = await reader.resolve(api.at('EtcdGuard', 'etcd'), () => 1_000);
   const unprotectedClaims = await readUnprotectedClaims(resolved);
-  const snapshot = buildGuardSnapshot({ ...resolved, unprotectedClaims, namespaceGuards: [], protectionGap: null });
+  const leftovers = await readLeftovers(resolved);
+  const snapshot = buildGuardSnapshot({
+    ...resolved,
+    unprotectedClaims,
+    leftovers,
+    namespaceGuards: [],
+    protectionGap: null,
+  });
   const source = new KubernetesSource(reader);
   const observation = await observe(snapshot, { source });
   expect(observation.status.reason).toBe(getStatus().reason ?? null);
@@ -759,5 +767,128 @@ describe('PVCs', () => {
       await advance(INTERVAL_MS);
       expect(findCondition('DataKept')).toBeUndefined();
     });
+  });
+});
+
+async function annotate(kind: string, name: string, annotations: object): Promise<void> {
+  api.merge(kind, name, { metadata: { annotations } });
+  await advance(INTERVAL_MS);
+}
+
+const recordRestore = (value: string | null) => annotate('StatefulSet', 'etcd', { 'etcd-guard.io/restore': value });
+const countWrites = () => api.calls.filter(({ verb }) => verb === 'replace').length;
+
+describe('what a repair has left over', () => {
+  const PVC = 'PersistentVolumeClaim';
+  const OVERRIDE = { 'etcd-guard.io/break-glass': 'lost' };
+  const TERMINATING = { metadata: { deletionTimestamp: '2026-03-04T05:06:07Z' } };
+
+  beforeEach(async () => {
+    for (const pod of PODS) {
+      api.put(claimObject(`data-${pod}`));
+      api.put(podObject(pod, { owner: 'etcd', spec: claimingSpec(pod) }));
+    }
+    await advance(2 * INTERVAL_MS);
+  });
+
+  test.each([
+    ['Pod', 'etcd-1', 'pod/etcd-1'],
+    [PVC, 'data-etcd-1', 'pvc/data-etcd-1'],
+  ])(
+    'an override on a %s is shown until that terminates, and changes no other condition',
+    async (kind, name, shown) => {
+      const { conditions } = getStatus();
+      await annotate(kind, name, OVERRIDE);
+      expect(getStatus().reason).toBe('BreakGlassActive');
+      expect(getStatus().conditions?.slice(0, -1)).toEqual(conditions);
+      await expectShownEverywhere('OverridesEnded', `kubectl annotate ${shown} -n default etcd-guard.io/break-glass- `);
+      api.merge(kind, name, TERMINATING);
+      await advance(INTERVAL_MS);
+      expect(findCondition('OverridesEnded')).toBeUndefined();
+      expect(await readNotes()).not.toContain('break-glass');
+    },
+  );
+
+  test('an override causes no writes while it runs out, and then leaves only a note', async () => {
+    putOverriddenClaim('etcd-1', 15 * 60_000);
+    await advance(4 * 60_000);
+    const before = countWrites();
+    await advance(10 * 60_000);
+    // lastCheckTime is renewed at most once a minute.
+    expect(countWrites() - before).toBeLessThanOrEqual(10);
+    expect(getStatus().reason).toBe('BreakGlassActive');
+    await advance(60_000 + INTERVAL_MS);
+    expect(getStatus().reason).toBeUndefined();
+    expect(toCachedGuard(api.at('EtcdGuard', 'etcd')).overallHealth).toBe('fine');
+    expect(await readNotes()).toContain('Break-glass on pvc/data-etcd-1 has expired');
+  });
+
+  test.each([{ 'etcd-guard.io/break-glass': ' ' }, { ...OVERRIDE, 'etcd-guard.io/break-glass-until': '`reboot`' }])(
+    'the invalid override %j gets only the note, which does not quote it',
+    async (annotations) => {
+      await annotate('Pod', 'etcd-1', annotations);
+      expect(getStatus().reason).toBeUndefined();
+      expect(await readNotes()).toContain('pod/etcd-1 has expired or is invalid');
+      expect(await readNotes()).not.toContain('reboot');
+    },
+  );
+
+  test('an override ranks above a lasting weakness, and below an unhealthy voter', async () => {
+    api.put(
+      podObject('etcd-2', { owner: 'etcd', spec: { ...ON_HOST_PATH, volumes: [{ name: 'data', emptyDir: {} }] } }),
+    );
+    await annotate('Pod', 'etcd-1', OVERRIDE);
+    expect(findCondition('Resilient')?.reason).toBe('DataNotPersistent');
+    expect(getStatus().reason).toBe('BreakGlassActive');
+    etcd.stop('etcd-2');
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBe('NotAllVotersHealthy');
+  });
+
+  test('an override ranks above TooFewVoters', async () => {
+    Object.assign(etcd, { members: etcd.members.slice(0, 1) });
+    for (const pod of PODS.slice(1)) api.remove('Pod', pod);
+    putStatefulSet('old', { replicas: 1 });
+    await annotate('Pod', 'etcd-0', OVERRIDE);
+    expect(findCondition('Resilient')?.reason).toBe('TooFewVoters');
+    expect(getStatus().reason).toBe('BreakGlassActive');
+  });
+
+  test('a restore ranks above its outage, and below a terminating PVC', async () => {
+    for (const pod of PODS) etcd.stop(pod);
+    await recordRestore('swap 1 etcd-0');
+    expect(getStatus().reason).toBe('RestoreUnfinished');
+    api.merge(PVC, 'data-etcd-1', TERMINATING);
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBe('ClaimTerminating');
+  });
+
+  test.each([
+    ['swap 1 etcd-2', '`etcd-guard restore etcd -n default --from etcd-2`'],
+    ['check 1 sha256:ab', '`etcd-guard restore etcd -n default --snapshot FILE`'],
+    ['undo 1 etcd-2', '`etcd-guard restore etcd -n default --undo`'],
+    ['swap 1 $(reboot)etcd-2', 'repeat the command that began it'],
+  ])('the restore "%s" is shown with its next step until it ends', async (record, step) => {
+    await recordRestore(record);
+    await expectShownEverywhere('RestoreFinished', step);
+    await recordRestore(null);
+    expect(getStatus().reason).toBeUndefined();
+  });
+
+  test('both are shown while there is no pod, but a terminating StatefulSet is ignored', async () => {
+    for (const pod of PODS) api.remove('Pod', pod);
+    await recordRestore('swap 1 etcd-0');
+    await annotate(PVC, 'data-etcd-1', OVERRIDE);
+    expect(getStatus().reason).toBe('RestoreUnfinished');
+    await expectShownEverywhere('OverridesEnded', 'pvc/data-etcd-1');
+    api.merge('StatefulSet', 'etcd', TERMINATING);
+    await advance(INTERVAL_MS);
+    expect(findCondition('RestoreFinished')).toBeUndefined();
+  });
+
+  test('a user who may not read the StatefulSet sees the stored condition', async () => {
+    await recordRestore('swap 1 etcd-0');
+    failReads('statefulsets', 'forbidden');
+    expect(await readNotes()).toContain('--from etcd-0');
   });
 });

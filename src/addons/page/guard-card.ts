@@ -6,6 +6,7 @@ import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { formatStatusColumns } from '../../status/cluster-status.ts';
 import type { Observation, ListedGuard } from '../../status/observation.ts';
 import { describeDeletionProtection } from '../../status/deletion-protection.ts';
+import { describeLeftovers, hasLeftovers } from '../../status/leftovers/leftovers.ts';
 import { MODE_NAMES } from '../../status/mode.ts';
 import { describeProblems } from '../../status/problems.ts';
 import { describeWeaknesses, getOverallHealth, type OverallHealth } from '../../status/weaknesses.ts';
@@ -112,6 +113,7 @@ function buildObservedContent(observation: Observation): CardContent {
   // A cluster that appears healthy but cannot be verified also needs attention.
   const needsAttention =
     observation.status.conditions.some(({ type, status }) => type === 'Accepted' && status === 'False') ||
+    hasLeftovers(observation.status.conditions) ||
     describeProblems(observation.status).length > 0 ||
     describeWeaknesses(observation.status).length > 0 ||
     observation.protectionGap !== null ||
@@ -141,6 +143,7 @@ function listNotes(observation: Observation): readonly string[] {
   const { protectionGap, status } = observation;
   const overlap = status.conditions.find(({ reason }) => reason === 'OverlapsAnotherGuard');
   return [
+    ...describeLeftovers(observation.leftovers),
     ...describeProblems(status),
     ...describeVotersWithoutPod(observation),
     ...(protectionGap === null ? [] : [`Any of them can be deleted: ${protectionGap.message}`]),

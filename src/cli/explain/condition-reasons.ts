@@ -37,6 +37,13 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     "To keep the PVCs, remove their owner references with the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
     'A new etcd cluster of the same name can start on these PVCs, with the old data. To delete the data, stop etcd and turn deletion protection off (docs/remove-etcd.md).',
   ],
+  RestoreUnfinished: [
+    'etcd may stay stopped until the restore ends',
+    "A run of `etcd-guard restore`, or of its --undo, is still in progress or was interrupted. The StatefulSet's annotation etcd-guard.io/restore records it.",
+    'If the restore is still running, wait for it.',
+    `Otherwise run the same command again on your own machine, which resumes the restore. To see that command: \`${formatGuardCommand('status -A')}\`.`,
+    'To go back to the old data instead, see docs/repair.md#undo-a-restore.',
+  ],
   Suspended: [
     'nothing is protected, on purpose',
     'This etcd cluster is being shut down (spec.suspend is true), so any of its pods can be deleted.',
@@ -207,6 +214,12 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'If this persists, check the learner that the message names: whether it runs, its log, and its peer URL in `etcdctl member list`.',
     'When the learner has caught up, promote it: `etcdctl member promote` with its id from `etcdctl member list`.',
     'If the learner is no longer needed: `etcdctl member remove` with its id.',
+  ],
+  BreakGlassActive: [
+    'some pods or PVCs can be deleted without a check',
+    'The pods or PVCs that the message names have an active break-glass annotation. A drain or a deletion can therefore stop etcd, or delete its data.',
+    `When you no longer need the override, remove it. To see the command for that: \`${formatGuardCommand('status -A')}\`.`,
+    'If new pods have the annotation too, remove it from their pod template.',
   ],
   InjectionNotInstalled: [
     'nothing is injected into new pods',

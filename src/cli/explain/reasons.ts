@@ -3,6 +3,7 @@ import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { formatBreakGlassArguments, SHELL_EXPIRY } from '../../decision/rules/break-glass.ts';
 import { AUTO_PROTECT_REASONS } from './auto-protect.ts';
 import type { Explanations } from './explanations.ts';
+import { SEARCH_REASONS } from './search.ts';
 import { DENIALS } from './denials.ts';
 import { READINESS_GATE_REASONS, LOCK_CONDITION_REASONS, GUARD_CONDITION_REASONS } from './condition-reasons.ts';
 
@@ -203,6 +204,7 @@ const GROUPS: readonly (readonly [Explanations, source?: string])[] = [
   [READINESS_GATE_REASONS, 'condition etcd-guard.io/InSync'],
   [LOCK_CONDITION_REASONS, 'status of an ExclusiveLock'],
   [AUTO_PROTECT_REASONS, 'auto-protect'],
+  [SEARCH_REASONS, 'output of etcd-guard status'],
 ];
 
 /**

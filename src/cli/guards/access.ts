@@ -2,7 +2,7 @@ import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { GuardSource } from '../../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { KubernetesConnection } from '../../kubernetes/api/client.ts';
-import type { ObjectReport, SkippedCluster } from '../status/report.ts';
+import type { ObjectReport, SkippedCluster, UnguardedCluster } from '../status/report.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 
 /** The API server operations that commands use. */
@@ -25,6 +25,8 @@ export interface GuardAccess {
   listAddOnObjects?(namespace: string | null): Promise<readonly ObjectReport[]>;
   /** Lists the etcd clusters that auto-protect has skipped. Absent if the guards come from files. */
   listSkippedClusters?(namespace: string | null): Promise<readonly SkippedCluster[]>;
+  /** Searches the pods for etcd clusters that no EtcdGuard selects. Absent if the guards come from files. */
+  searchUnguardedClusters?(namespace: string | null): Promise<readonly UnguardedCluster[]>;
   /** Reads a pod in `namespace`. Returns null if it does not exist. */
   readPod(name: string): Promise<PodSnapshot | null>;
   /**

@@ -19,6 +19,7 @@ import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
 import { readProtection } from '../../kubernetes/guards/unprotected-pods.ts';
 import { readUnprotectedClaims } from '../../status/deletion-protection.ts';
 import { buildGuardSnapshot } from '../../status/guard-snapshot.ts';
+import { readLeftovers } from '../../status/leftovers/read.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { NodeCache } from '../../status/placement.ts';
 import { ExpiringCache } from '../../concurrency/expiring-cache.ts';
@@ -27,7 +28,7 @@ import { describeError, CommandError } from '../command.ts';
 import { connectForCommand } from '../connect.ts';
 import type { CommandContext } from '../context.ts';
 import { loadHooks } from '../hooks.ts';
-import type { SkippedCluster } from '../status/report.ts';
+import type { SkippedCluster, UnguardedCluster } from '../status/report.ts';
 import { isGuarding, READ_TIMEOUT_MS } from './guards.ts';
 import type { GuardAccess } from './access.ts';
 
@@ -41,6 +42,8 @@ const EVENT_TIMEOUT_MS = 6_000;
 const MAX_CONCURRENT_READS = 8;
 /** A list of Events is expensive for the API server, so `status --watch` must not repeat it every second. */
 const SKIPPED_CLUSTERS_CACHE_MS = 30_000;
+/** A list of all pods is more expensive still. */
+const SEARCH_CACHE_MS = 600_000;
 
 /**
  * Loads the Kubernetes configuration and logs in, without connecting. Throws a CommandError with a hint if there
@@ -68,6 +71,7 @@ export async function openKubernetes(
   const defaultNamespace = namespace ?? api.namespace ?? 'default';
   const nodeCache = new NodeCache(api);
   const skippedClusters = new ExpiringCache<Promise<readonly SkippedCluster[]>>(SKIPPED_CLUSTERS_CACHE_MS);
+  const searches = new ExpiringCache<Promise<readonly UnguardedCluster[]>>(SEARCH_CACHE_MS);
   return {
     api,
     reader,
@@ -83,6 +87,11 @@ export async function openKubernetes(
       skippedClusters.get(searchNamespace ?? '', async () => {
         const listHooks = await loadHooks(addOns, 'listSkippedClusters');
         return (await Promise.all(listHooks.map((list) => list(api, searchNamespace)))).flat();
+      }),
+    searchUnguardedClusters: (searchNamespace) =>
+      searches.get(searchNamespace ?? '', async () => {
+        const searchHooks = await loadHooks(addOns, 'searchUnguardedClusters');
+        return (await Promise.all(searchHooks.map((search) => search(api, searchNamespace)))).flat();
       }),
     async readPod(name) {
       const object = await api.get(podsIn(defaultNamespace), name, READ_TIMEOUT_MS);
@@ -158,8 +167,12 @@ async function readGuards(
     const resolved = await reader.resolve(object, createTimeBudget(READ_TIMEOUT_MS, READ_TIMEOUT_MS));
     const pods = resolved.snapshot?.livePods ?? [];
     const protection = await readProtection(cachingApi, namespace, discoverWebhookScope(cachingApi), pods);
-    const [nodes, unprotectedClaims] = await Promise.all([nodeCache.read(pods), readUnprotectedClaims(resolved)]);
-    return buildGuardSnapshot({ ...resolved, namespaceGuards, nodes, unprotectedClaims, ...protection });
+    const [nodes, unprotectedClaims, leftovers] = await Promise.all([
+      nodeCache.read(pods),
+      readUnprotectedClaims(resolved),
+      readLeftovers(resolved),
+    ]);
+    return buildGuardSnapshot({ ...resolved, namespaceGuards, nodes, unprotectedClaims, leftovers, ...protection });
   };
   const semaphore = new Semaphore(MAX_CONCURRENT_READS);
   // A second list, because the guards that are not shown may still overlap with those that are.

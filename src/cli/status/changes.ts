@@ -49,6 +49,7 @@ function getGuardValues({ item: { status, pods, trial }, leaderless }: GuardRepo
     ['healthy', formatHealthyVoters(status)],
     ['disruptions allowed', `${status.disruptionsAllowed ?? '?'}`],
     ...(status.mode ? [['mode', status.mode] as const] : []),
+    ...(status.reason ? [['reason', status.reason] as const] : []),
     ...pods.map((entry) => [`delete of ${entry.pod}`, formatDeleteVerdict(entry, status)] as const),
     ...(trial === undefined ? [] : getTrialValues(trial)),
   ]);

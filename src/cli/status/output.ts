@@ -40,16 +40,25 @@ function formatSkippedClusters(clusters: readonly SkippedCluster[], width = Infi
 
 /** Formats a guard's summary, pods and notes within the width. */
 function formatGuard(report: GuardReport, width = Infinity): string {
-  const { title, item, leaderless } = report;
-  const { mode } = item.status;
-  const statusColumns = [...formatStatusColumns(item.status, leaderless), ...(mode ? [['Mode', mode] as const] : [])];
-  const columns = [{ title: 'GUARD', wraps: true }, ...statusColumns.map(([name]) => buildColumn(name))];
   const parts = [
-    formatTable(columns, [[title, ...statusColumns.map(([, value]) => value)]], width),
+    formatSummary(report, width),
     formatPodTable(report, width),
-    report.notes.map((note) => formatNote(title, note, width)).join(''),
+    report.notes.map((note) => formatNote(report.title, note, width)).join(''),
   ];
   return parts.filter((part) => part !== '').join('\n');
+}
+
+/** A reason that doesn't fit goes below the table, so that a watched table keeps its shape when a problem appears. */
+function formatSummary({ title, item: { status }, leaderless }: GuardReport, width: number): string {
+  const { mode, reason } = status;
+  const statusColumns = [...formatStatusColumns(status, leaderless), ...(mode ? [['Mode', mode] as const] : [])];
+  const columns = [{ title: 'GUARD', wraps: true }, ...statusColumns.map(([name]) => buildColumn(name))];
+  const cells = [title, ...statusColumns.map(([, value]) => value)];
+  const table = formatTable(columns, [cells], width);
+  if (!reason) return table;
+  const wideTable = formatTable([...columns, { title: 'REASON' }], [[...cells, reason]]);
+  const fits = wideTable.split('\n').every(({ length }) => length <= width);
+  return fits ? wideTable : table + formatNote('REASON', reason, width);
 }
 
 /** Builds a summary column. Only the leader column wraps, because pod names can be long. */

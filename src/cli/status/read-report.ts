@@ -1,11 +1,12 @@
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { ConfigOf } from '../options.ts';
-import { ApiError, orApiError } from '../../kubernetes/api/api.ts';
+import { ApiError } from '../../kubernetes/api/api.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { hasNoAnswers, overrideIfUnprotected, type DryRunResult } from '../../status/dry-run.ts';
 import { describeNoAnswers, observe, type GuardSnapshot, type Observation } from '../../status/observation.ts';
 import { describeDeletionProtection, describeMissingDeletionProtection } from '../../status/deletion-protection.ts';
+import { describeLeftovers } from '../../status/leftovers/leftovers.ts';
 import { getRecordedMode, MODE_NAMES, toAuditCondition } from '../../status/mode.ts';
 import { describeProblems } from '../../status/problems.ts';
 import { describeWeaknesses } from '../../status/weaknesses.ts';
@@ -16,6 +17,7 @@ import { describeError } from '../command.ts';
 import { isGuarding } from '../guards/guards.ts';
 import type { CommandApi, GuardAccess } from '../guards/access.ts';
 import { AUDIT_MODE_NOTE, withRecordedMode } from './mode.ts';
+import { describeNotInForce } from './not-in-force.ts';
 import {
   describePodsWithoutVerdict,
   hasVerdict,
@@ -35,6 +37,7 @@ import {
 } from './recorded-status.ts';
 import { readRecoveryNotes } from './recovery-notes.ts';
 import { buildTrialReport } from './trial.ts';
+import { readSkippedClusters, withUnguardedClusters } from './unprotected.ts';
 
 /** Limits concurrent requests: queries of etcd clusters, or server-side dry runs for pods. */
 const MAX_CONCURRENCY = 8;
@@ -63,17 +66,9 @@ export async function readStatusReport(
     showsAll ? guardAccess.listAddOnObjects?.(namespace) : [],
     showsAll ? readSkippedClusters(guardAccess, namespace) : {},
   ]);
-  return { guards: reports, addOnObjects, ...skipped };
-}
-
-/** A failure only causes a note, because the permission to list Events is optional. */
-async function readSkippedClusters(
-  guardAccess: GuardAccess,
-  namespace: string | null,
-): Promise<Pick<StatusReport, 'skipped' | 'skippedFailure'>> {
-  if (guardAccess.listSkippedClusters === undefined) return {};
-  const skipped = await orApiError(guardAccess.listSkippedClusters(namespace));
-  return skipped instanceof ApiError ? { skippedFailure: describeError(skipped) } : { skipped };
+  const report = { guards: reports, addOnObjects, ...skipped };
+  // The search comes last, because parsing thousands of pods could make the members' answers look late.
+  return showsAll ? withUnguardedClusters(report, guardAccess, namespace) : report;
 }
 
 interface ReadContext extends Pick<StatusQuery, 'via'> {
@@ -98,6 +93,8 @@ async function readGuardReport(
     ...(isAuditMode ? [AUDIT_MODE_NOTE] : []),
     ...(isGuarding(snapshot) ? [] : [deletionNote]),
     ...describeStaleStatus(snapshot.object, Date.now()),
+    ...describeNotInForce(snapshot, report.item.status),
+    ...describeLeftovers(snapshot.leftovers),
     ...report.notes,
     ...(await semaphore.run(() => readRecoveryNotes(snapshot, report.item.status))),
     ...describeProblems(report.item.status),

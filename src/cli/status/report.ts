@@ -70,7 +70,7 @@ export interface ObjectReport {
   readonly item: ReturnType<typeof buildDocument> & { readonly status: unknown };
 }
 
-/** An etcd cluster that auto-protect has found, but has given no EtcdGuard. An entry of `skipped` in `-o json`. */
+/** An etcd cluster that has no EtcdGuard. An entry of `skipped` in `-o json`. */
 export interface SkippedCluster {
   readonly namespace: string;
   /** The name and kind of its StatefulSet or Service, or else of one of its pods. */
@@ -81,13 +81,22 @@ export interface SkippedCluster {
   readonly message: string;
 }
 
+/** An etcd cluster that a search of the pods has found, and that no EtcdGuard selects. */
+export interface UnguardedCluster {
+  readonly entry: SkippedCluster;
+  /** Its pods, their owners and their Service, each as `Kind/name`. */
+  readonly objects: readonly string[];
+}
+
 export interface StatusReport {
   readonly guards: readonly GuardReport[];
   /** The objects of add-ons, such as ExclusiveLocks. */
   readonly addOnObjects: readonly ObjectReport[];
   readonly skipped?: readonly SkippedCluster[];
-  /** Why `skipped` could not be read. */
+  /** Why `skipped` lacks what auto-protect has reported. */
   readonly skippedFailure?: string;
+  /** Why `skipped` lacks the clusters that only a search of the pods finds. */
+  readonly searchFailure?: string;
 }
 
 export function buildGuardReport(observation: Observation): GuardReport {

@@ -12,15 +12,16 @@ import { NAMESPACES } from '../../kubernetes/api/resources.ts';
 const EXIT_INCONCLUSIVE = 3;
 const EXIT_NO_SUCH_GUARD = 4;
 
-const SKIPPED_NOT_SHOWN = 'etcd clusters that auto-protect has skipped are not shown';
+const SKIPPED_NOT_SHOWN = "auto-protect's reasons for skipping etcd clusters are not shown";
 
 /** `etcd-guard status` */
 export const status = defineCommand(openGuards, async (config: ConfigOf<'status'>, guards, streams) => {
   const query = { ...config, namespace: config.allNamespaces ? null : guards.namespace };
   const poll = (timeoutMs?: number): Promise<StatusReport> => readStatusReport(guards, query, timeoutMs);
   const initialReport = await poll();
-  const { skippedFailure } = initialReport;
+  const { skippedFailure, searchFailure } = initialReport;
   if (skippedFailure !== undefined) streams.err(`etcd-guard: ${SKIPPED_NOT_SHOWN}: ${skippedFailure}\n`);
+  if (searchFailure !== undefined) streams.err(`etcd-guard: ${describeFailedSearch(query)}: ${searchFailure}\n`);
   if (initialReport.guards.length === 0) {
     streams.err(`etcd-guard: ${await describeNoGuards(query, guards)}\n`);
     if (config.name !== null) return EXIT_NO_SUCH_GUARD;
@@ -46,8 +47,13 @@ async function describeNoGuards({ name, selector, namespace }: StatusQuery, guar
   const where = namespace === null ? 'in any namespace' : `in namespace ${namespace} (-A for all)`;
   if (selector !== undefined) return `no EtcdGuard with the labels '${selector}' ${where}`;
   if (name !== null) return `no EtcdGuard '${name}' ${where}`;
-  // With -A this is the report of a trial, in which the only etcd cluster may have been deleted.
-  return `no EtcdGuard ${where}${namespace === null ? ' (the record of a trial is deleted with its EtcdGuard)' : ''}`;
+  return `no EtcdGuard ${where}${namespace === null ? ', so no etcd cluster is protected' : ''}`;
+}
+
+/** `init` has no size limit, so the advice keeps it out of a replica's container. */
+function describeFailedSearch({ namespace }: StatusQuery): string {
+  const command = `etcd-guard init ${namespace === null ? '-A' : `-n ${namespace}`}`;
+  return `unprotected etcd clusters may be missing from this output. To find them, run \`${command}\` on your own machine. The search for them has failed`;
 }
 
 /** True if the namespace does not exist. False if that is unknown, as with guards from files. */

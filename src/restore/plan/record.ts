@@ -1,10 +1,9 @@
 import { z } from 'zod';
+import { PHASE_ANNOTATION, splitPhaseAnnotation } from '../../objects/restore-annotation.ts';
 import { ExpectedError } from '../../text/error.ts';
 import { parseJson } from '../../text/json.ts';
 
-/** On the StatefulSet while a restore is unfinished: its phase, its ID and the source that the user named. */
-const PHASE_ANNOTATION = 'etcd-guard.io/restore';
-/** Also on the StatefulSet: the JSON state that a later run needs to resume. Version 0.3.1 did not write it. */
+/** On the StatefulSet: the JSON state that a later run needs to resume. Version 0.3.1 did not write it. */
 const PROGRESS_ANNOTATION = 'etcd-guard.io/restore-progress';
 /** On the StatefulSet: the run that holds the lock, and a counter that increases while that run is alive. */
 export const LOCK_ANNOTATION = 'etcd-guard.io/restore-lock';
@@ -76,7 +75,7 @@ export type Annotations = Readonly<Record<string, string | null>>;
 export function parseRecord(annotations: Annotations = {}): RestoreRecord | null {
   const text = annotations[PHASE_ANNOTATION] ?? '';
   if (text === '') return null;
-  const [phase, id, source = ''] = text.split(' ');
+  const { phase, id, source } = splitPhaseAnnotation(text);
   const { data } = phaseSchema.safeParse({ phase, id, source });
   if (data === undefined)
     throw new ExpectedError(`the StatefulSet's annotation ${PHASE_ANNOTATION} is not understood: ${text}`);

@@ -26,6 +26,8 @@ test('knows exactly the reasons that a condition of an EtcdGuard can have', asyn
   const files = [
     'status/cluster-status',
     'status/in-force',
+    'status/leftovers/overrides',
+    'status/leftovers/restore',
     'status/mode',
     'status/guard-snapshot',
     'status/data-kept',

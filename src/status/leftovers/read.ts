@@ -1,0 +1,76 @@
+import { API_TIMEOUT_MS, ApiError, orApiError, type Resource } from '../../kubernetes/api/api.ts';
+import { buildFalseCondition } from '../../kubernetes/api/metav1.ts';
+import { claimsIn, isStatefulSet, statefulSetsIn } from '../../kubernetes/api/resources.ts';
+import type { ClusterSnapshot, ResolvedGuard } from '../../kubernetes/guards/cluster-reader.ts';
+import { listRecordedClaims } from '../../kubernetes/guards/deletion-protection.ts';
+import { getClaimNames } from '../../kubernetes/members/claims.ts';
+import { getMemberPort } from '../../kubernetes/members/live-pod.ts';
+import { NO_LEFTOVERS, type LeftoverConditions, type Leftovers } from './leftovers.ts';
+import { buildOverridesEndedCondition, describeInactiveOverrides, listOverrides } from './overrides.ts';
+import { buildRestoreFinishedCondition, getStatefulSetName } from './restore.ts';
+
+/**
+ * Reads what is left over. If a read fails, the stored condition stands in. The replica that `writesStatus` doesn't do
+ * that for a missing permission, because the condition would then never end.
+ */
+export async function readLeftovers(resolved: ResolvedGuard, { writesStatus = false } = {}): Promise<Leftovers> {
+  const { guard, snapshot } = resolved;
+  if (guard === null) return NO_LEFTOVERS;
+  const stored = getStoredConditions(resolved);
+  if (snapshot === null) return { conditions: stored, notes: [] };
+  const { namespace } = guard;
+  const [claims, sets] = await Promise.all([
+    readLiveObjects(snapshot, claimsIn(namespace), listClaimNames(snapshot)),
+    readLiveObjects(snapshot, statefulSetsIn(namespace), listStatefulSetNames(snapshot)),
+  ]);
+  const pods = snapshot.livePods.filter(({ terminating }) => !terminating);
+  const claimMetadata = claims.objects.map(({ metadata }) => metadata);
+  const overrides = [
+    ...listOverrides('pod', pods, snapshot.readAtMs),
+    ...listOverrides('pvc', claimMetadata, snapshot.readAtMs),
+  ];
+  const getFallback = (type: keyof LeftoverConditions, errors: readonly ApiError[]) =>
+    errors.some(({ code }) => code !== 'forbidden' || !writesStatus) ? stored[type] : null;
+  return {
+    conditions: {
+      RestoreFinished: buildRestoreFinishedCondition(sets.objects) ?? getFallback('RestoreFinished', sets.errors),
+      OverridesEnded:
+        buildOverridesEndedCondition(overrides, namespace) ?? getFallback('OverridesEnded', claims.errors),
+    },
+    notes: describeInactiveOverrides(overrides, namespace),
+  };
+}
+
+function getStoredConditions({ storedStatus }: ResolvedGuard): LeftoverConditions {
+  const find = (type: keyof LeftoverConditions) => {
+    const stored = storedStatus.conditions?.find((condition) => condition.type === type);
+    return stored?.status === 'False' ? buildFalseCondition(stored.reason, stored.message) : null;
+  };
+  return { RestoreFinished: find('RestoreFinished'), OverridesEnded: find('OverridesEnded') };
+}
+
+/** Reads the named objects, and leaves out those that are gone or terminating. */
+async function readLiveObjects({ api }: ClusterSnapshot, resource: Resource, names: readonly string[]) {
+  const results = await Promise.all(
+    [...new Set(names)].map((name) => orApiError(api.get(resource, name, API_TIMEOUT_MS))),
+  );
+  const found = results.flatMap((result) => (result === null || result instanceof ApiError ? [] : [result]));
+  return {
+    objects: found.filter(({ metadata }) => metadata.deletionTimestamp === undefined),
+    errors: results.filter((result) => result instanceof ApiError),
+  };
+}
+
+/** Includes the recorded claims, because a claim keeps its override while it has no pod. */
+function listClaimNames({ object, guard, livePods }: ClusterSnapshot): readonly string[] {
+  return [
+    ...livePods.flatMap((pod) => getClaimNames(pod, getMemberPort(guard.spec, pod))),
+    ...listRecordedClaims(object).map(({ name }) => name),
+  ];
+}
+
+/** While there is no pod, only the names of the recorded pods lead to the StatefulSet. */
+function listStatefulSetNames({ object, livePods }: ClusterSnapshot): readonly string[] {
+  if (livePods.length === 0) return listRecordedClaims(object).flatMap(({ pod }) => getStatefulSetName(pod) ?? []);
+  return livePods.flatMap(({ owner }) => (owner !== null && isStatefulSet(owner) ? owner.name : []));
+}
