@@ -111,7 +111,7 @@ jobs:
           - name: repairs 4
             repairs: single five authorities bitnami stray grow unhooked forced configured
           - name: repairs 5
-            repairs: shrink runbooks options example login
+            repairs: shrink runbooks options example login probes
           - name: release
             release: true
     name: ${{ matrix.part.name }} on ${{ matrix.tool }}

@@ -1,5 +1,5 @@
 // Each installation ends with a healthy, guarded etcd that has deletion protection and the batch `first`.
-import type { KubernetesObject } from '@kubernetes/client-node';
+import type { KubernetesObject, V1StatefulSet } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { readBlock } from '../../harness/docs/blocks.ts';
@@ -76,4 +76,19 @@ export async function makeCertificates(
 ): Promise<void> {
   const script = join(ROOT, 'deploy/etcd/components/tls/make-certificates.sh');
   await run(script, [join(getScope().directory, authority)], { env: { ...env, NAMESPACE: namespace } });
+}
+
+/** With this policy from the start, the first pod would never become Ready. */
+export async function switchToOrderedReady(etcd: RepairedEtcd): Promise<void> {
+  const { metadata, spec } = await etcd.cluster.request<V1StatefulSet>('GET', etcd.statefulSetPath);
+  assert.ok(spec);
+  spec.podManagementPolicy = 'OrderedReady';
+  const set: V1StatefulSet = {
+    apiVersion: 'apps/v1',
+    kind: 'StatefulSet',
+    metadata: { name: etcd.name, labels: metadata?.labels ?? {} },
+    spec,
+  };
+  await etcd.kubectl('delete', 'statefulset', etcd.name, '--cascade=orphan');
+  await apply(etcd, [set]);
 }

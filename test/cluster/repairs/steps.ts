@@ -39,6 +39,7 @@ export async function addMember(etcd: RepairedEtcd, page: Page, pod: string, sch
 
 export async function resumeUpdates({ etcd, page }: Site): Promise<void> {
   await awaitGuarded(etcd);
+  await page.watch('docs/replace-member.md:status', {}, / (\d)\/\1 /);
   await page.follow('docs/replace-member.md:resume');
   await checkKeys(etcd, ['first']);
 }

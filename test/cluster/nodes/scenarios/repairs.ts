@@ -49,6 +49,7 @@ async function loseQuorum(stage: Stage, terminal: RepairTerminal, survivor: stri
   const expired = 'etcd-guard.io/break-glass-until=2020-01-01T00:00:00Z';
   await kubectl('annotate', 'pods,pvc', '--all', '-n', stage.etcd.namespace, expired);
   const lost = await loseNodes(stage, others, loss);
+  await assert.rejects(terminal.follow('docs/repair.md:quorum', { POD: survivor }), /is unhealthy/);
   const listing = await terminal.follow('docs/repair.md:show');
   const [block = '', restore = '', ...more] = findPrintedBlocks(listing);
   assert.match(listing, new RegExp(`^${survivor} +\\d+ +\\d+`, 'm'), "the listing lacks the survivor's keys");

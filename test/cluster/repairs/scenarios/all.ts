@@ -7,6 +7,7 @@ import { ordered, wal } from './layouts.ts';
 import { members, missing } from './maintenance.ts';
 import { options, runbooks, shrink } from './operating.ts';
 import { killed, snapshot, stale, volumes } from './outages.ts';
+import { probes } from './probes.ts';
 import { passwordless, quota, replaced, split } from './refusals.ts';
 import { bitnami, configured, declined, five, stray, terminating } from './replacements.ts';
 import { forced, guessed, hook, recovery, unannounced, unhooked } from './scripts.ts';
@@ -30,6 +31,7 @@ export const SCENARIOS: readonly Scenario[] = [
   stale,
   wal,
   credentials,
+  probes,
   single,
   unhooked,
   grow,

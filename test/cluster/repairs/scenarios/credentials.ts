@@ -32,6 +32,7 @@ async function replaceLeader(site: Site): Promise<void> {
   page.addOptions('etcdctl', readBlock('docs/replace-member.md:login', { SECRET: 'etcd-login', KEY }));
   page.addOptions('etcd-guard restore NAME -n NS', '--password-file old.txt');
 
+  await page.watch('docs/replace-member.md:quorum', { VIA }, /is healthy/);
   assert.match(await page.follow('docs/replace-member.md:show'), /^etcd-0 +\d+ +100 /m);
   await page.follow('docs/replace-member.md:backup', { VIA, FILE: 'backup.db' });
   assert.ok(terminal.listFiles().includes('backup.db'));

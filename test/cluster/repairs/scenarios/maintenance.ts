@@ -1,13 +1,11 @@
 // Repairs of docs/repair.md that need no restore.
-import type { V1StatefulSet } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { findMemberRow } from '../../driver/member-table.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { raiseCorruptAlarm } from '../damage.ts';
 import type { RepairedEtcd } from '../etcd.ts';
-import { install } from '../install.ts';
+import { install, switchToOrderedReady } from '../install.ts';
 import { checkKeys, putMegabyte } from '../keys.ts';
-import { apply } from '../manifests.ts';
 import { retry } from '../retry.ts';
 import type { Scenario, Site } from '../scenario.ts';
 import { resumeUpdates, transferLeadership, VIA } from '../steps.ts';
@@ -33,6 +31,7 @@ async function clearCorruptAlarm({ etcd, page }: Site): Promise<void> {
   const id = await etcd.readMemberId('etcd-2');
   await raiseCorruptAlarm(etcd, 'etcd-2');
   await page.watch('docs/repair.md:alarms', { VIA }, /CORRUPT/);
+  await page.watch('docs/repair.md:quorum', { POD: VIA }, /Active Alarm/);
   await page.follow('docs/repair.md:hashes', { VIA });
   await page.repeat('docs/replace-member.md:remove', { VIA, ID: id });
   await page.repeat('docs/repair.md:disarm', { VIA });
@@ -56,6 +55,7 @@ async function exceedQuota(etcd: RepairedEtcd): Promise<void> {
 async function clearNoSpaceAlarm({ etcd, page }: Site): Promise<void> {
   await exceedQuota(etcd);
   await page.watch('docs/repair.md:alarms', { VIA }, /NOSPACE/);
+  await page.watch('docs/repair.md:quorum', { POD: VIA }, /Active Alarm/);
   await page.follow('docs/repair.md:nospace', { VIA, REVISION: await etcd.readStatus(VIA, 'Revision') });
   await page.follow('docs/repair.md:disarm', { VIA });
 }
@@ -100,21 +100,6 @@ async function correctLearner({ etcd, page }: Site): Promise<void> {
   await etcd.awaitHealthyVoters(4);
 }
 
-/** With this policy from the start, the first pod would never become Ready. */
-async function switchToOrderedReady(etcd: RepairedEtcd): Promise<void> {
-  const { metadata, spec } = await etcd.cluster.request<V1StatefulSet>('GET', etcd.statefulSetPath);
-  assert.ok(spec);
-  spec.podManagementPolicy = 'OrderedReady';
-  const set: V1StatefulSet = {
-    apiVersion: 'apps/v1',
-    kind: 'StatefulSet',
-    metadata: { name: etcd.name, labels: metadata?.labels ?? {} },
-    spec,
-  };
-  await etcd.kubectl('delete', 'statefulset', etcd.name, '--cascade=orphan');
-  await apply(etcd, [set]);
-}
-
 export const missing: Scenario = {
   name: 'missing',
   summary: 'OrderedReady creates only the first pod after a stop; then a learner with a wrong URL is corrected',
@@ -129,6 +114,7 @@ export const missing: Scenario = {
     await etcd.patchGuard({ suspend: false });
     await waitUntil('only etcd-0 runs', () => etcd.pods.size === 1 && etcd.isRunning('etcd-0'));
 
+    await page.watch('docs/repair.md:quorum', { POD: 'etcd-0' }, /is unhealthy.*context deadline exceeded/);
     await page.follow('docs/repair.md:parallel', words);
     await page.follow('docs/repair.md:recreate', words);
     await checkKeys(etcd, ['first']);
