@@ -10,7 +10,7 @@ import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/pr
 import { until } from '../harness/processes/until.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { Tmux } from '../harness/programs/tmux.ts';
-import { describeNightly, testNightly } from '../harness/runner/once.ts';
+import { casesNightly, describeNightly, testNightly } from '../harness/runner/once.ts';
 
 const V1 = 'client.authentication.k8s.io/v1';
 const GUARD = [process.execPath, inject('program')];
@@ -26,6 +26,8 @@ printf '{"info":%s,"stdin":%s,"stderr":%s,"variable":"%s"}' "$KUBERNETES_EXEC_IN
 const PASSWORD = 'echo Password: >&2; read -r answer; [ "$answer" = sesame ] || exit 7';
 /** Waits until the test has seen the code. */
 const DEVICE_CODE = 'echo "Enter the code QX7" >&2; until [ -e approved ] || [ ! -e config ]; do sleep 0.1; done';
+/** Keeps the plugin's pipes open until the test's directory is removed. */
+const BROWSER = 'while [ -e config ]; do sleep 0.5; done &';
 
 interface Setup {
   /** What the plugin does before it prints its credentials. */
@@ -141,6 +143,11 @@ const CLUSTER_INFO: Setup = {
   },
 };
 
+/** The plugin exits before its output has passed this filter. */
+function printThrough(filter: string): Setup {
+  return { exec: { command: 'bash' }, script: `exec > >(${filter})` };
+}
+
 describe.each([
   ['on a terminal', runOnTerminal, true],
   ['without a terminal', runWithPipes, false],
@@ -158,6 +165,7 @@ describe.each([
     ],
     ['needs the cluster and its extension', CLUSTER_INFO, true, ''],
     ['is not installed', { exec: { command: 'no-such-login', installHint: 'Ask the\nhelpdesk' } }, false, 'helpdesk'],
+    ['prints through a slow filter', printThrough('sleep 1; cat'), true, ''],
     ['prints no token', { status: { token: '' } }, false, 'token'],
     ['is overridden by a token file', { script: 'exit 1', user: { tokenFile: 'token' } }, true, ''],
   ])('status treats a plugin that %s as kubectl does', async (_, setup, succeeds, shown) => {
@@ -191,6 +199,19 @@ describe.each([
     },
     90_000,
   );
+});
+
+describe('while a browser keeps the pipes open, status ends', () => {
+  test.each<[string, Setup, exitCode: number]>([
+    ['has logged in', {}, 0],
+    ['prints the rest after its exit', printThrough('dd bs=1 count=9; sleep 1; cat'), 0],
+    ['has failed', { script: 'exit 7' }, 3],
+    ['prints no JSON', { script: 'echo Welcome' }, 3],
+    ...casesNightly<[string, Setup, number]>([['prints nothing', { script: 'exit 0' }, 3]]),
+  ])('if the plugin %s', async (_, { script = '', ...setup }, exitCode) => {
+    const result = await runWithPipes(STATUS, { ...setup, script: `${BROWSER}\n${script}` });
+    expect(result).toMatchObject({ exitCode, output: expect.not.stringContaining('did not finish') });
+  });
 });
 
 test('restore names a login that fails after its start', async () => {

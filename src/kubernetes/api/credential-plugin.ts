@@ -2,7 +2,6 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { accessSync, constants, statSync } from 'node:fs';
 import { delimiter, resolve } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { finished } from 'node:stream/promises';
 import type { KubeConfig } from '@kubernetes/client-node';
 import { onAbort, raceWithSignal } from '../../concurrency/abort.ts';
@@ -10,7 +9,13 @@ import { getErrorCode } from '../../text/error.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { redactSecrets } from '../../text/secrets.ts';
 import { ApiError } from './api.ts';
-import { formatExecInfo, isUnexpired, parseExecCredential, type ExecCredential } from './exec-credential.ts';
+import {
+  formatExecInfo,
+  isUnexpired,
+  mayBeUnfinished,
+  parseExecCredential,
+  type ExecCredential,
+} from './exec-credential.ts';
 import type { ClusterAccess, LoginStreams, PluginConfig } from './kube-config.ts';
 import { readUntilExit } from './process-output.ts';
 import { endProcessTree } from './process-tree.ts';
@@ -170,8 +175,17 @@ async function forwardStderr(child: ChildProcess, write: (chunk: string) => void
 
 /** Returns the stdout of a process once it has exited. Rejects if it can't be started. */
 async function waitForExit(child: ChildProcess): Promise<string> {
-  const output = child.stdout ? text(readUntilExit(child, child.stdout)) : '';
-  const [stdout] = await Promise.all([output, once(child, 'exit')]);
+  const [stdout] = await Promise.all([readStdout(child), once(child, 'exit')]);
+  return stdout;
+}
+
+async function readStdout(child: ChildProcess): Promise<string> {
+  if (!child.stdout) return '';
+  const decoder = new TextDecoder();
+  let stdout = '';
+  const expectsMore = (): boolean => child.exitCode === 0 && mayBeUnfinished(stdout);
+  for await (const chunk of readUntilExit(child, child.stdout, expectsMore))
+    stdout += decoder.decode(chunk, { stream: true });
   return stdout;
 }
 

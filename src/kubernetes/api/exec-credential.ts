@@ -39,6 +39,11 @@ export function parseExecCredential(stdout: string): ExecCredential | null {
   return statusSchema.safeParse(getField(parseJson(stdout), 'status')).data ?? null;
 }
 
+/** True if a plugin's stdout is empty so far, or begins a JSON object without completing it. */
+export function mayBeUnfinished(stdout: string): boolean {
+  return /^\s*(\{|$)/.test(stdout) && !parseJson(stdout);
+}
+
 export function isUnexpired({ expirationTimestamp }: ExecCredential): boolean {
   return !expirationTimestamp || Date.parse(expirationTimestamp) > Date.now();
 }
