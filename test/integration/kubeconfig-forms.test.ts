@@ -57,6 +57,11 @@ ${end}
 `;
 }
 
+/** Returns the different credentials since the last call. A wrapper of kubectl may first ask for the server's version. */
+function takeAuthorizations(): readonly (string | undefined)[] {
+  return [...new Set(server.requests.splice(0).map(({ headers }) => headers.authorization))];
+}
+
 const MANY_USERS = Array.from({ length: 200 }, (_, index) => `- {name: user-${index}, user: {exec: *plugin}}`);
 
 test.each<[string, Parts, token: string]>([
@@ -83,8 +88,9 @@ test.each<[string, Parts, token: string]>([
   await writeFile(file, format(parts));
   server.requests.length = 0;
   await execa(kubectl, ['--kubeconfig', file, 'get', '--raw=/version'], { input: '' });
+  expect(takeAuthorizations()).toEqual([`Bearer ${token}`]);
   const api = await connectKubernetes({ kind: 'kubeconfig', files: [file], environment: process.env });
   onTestFinished(() => api.close());
   await api.readMinorVersion(60_000);
-  expect(server.requests.map(({ headers }) => headers.authorization)).toEqual([`Bearer ${token}`, `Bearer ${token}`]);
+  expect(takeAuthorizations()).toEqual([`Bearer ${token}`]);
 });

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { listCrdFields, readManifest } from '../harness/guard/crd-fields.ts';
@@ -23,10 +24,18 @@ const VERSIONS = {
   [RELEASES['0.1.0+2']]: 'a 0.1 whose chart has no value `autoProtect`',
 };
 
+/** Returns the versions of a paragraph that begins like "Back to 0.7.1 or 0.7.0". */
+function listVersions(paragraph: string): readonly string[] {
+  const versions = /^\*\*Back to (.+?)\*\*/.exec(paragraph)?.[1]?.split(/, | or /) ?? [];
+  // The paragraph for all earlier versions only links to theirs.
+  return versions.includes('earlier') ? [] : versions;
+}
+
 /** Returns the paragraph that says what a rollback to this revision loses. */
 function readParagraph(revision: keyof typeof VERSIONS): string {
   const paragraphs = ['docs/upgrading.md', 'CHANGELOG.md'].flatMap((page) => readPage(page).split('\n\n'));
-  const found = paragraphs.find((text) => text.startsWith(`**Back to ${VERSIONS[revision]}**`)) ?? '';
+  const found = paragraphs.find((text) => listVersions(text).includes(VERSIONS[revision]));
+  assert.ok(found, `no paragraph begins with "Back to ${VERSIONS[revision]}"`);
   return found.replaceAll('\n', ' ');
 }
 
@@ -61,8 +70,13 @@ test.each([
   const lists = await Promise.all(
     CRDS.map(async (file) => listAddedFields(await readCrd(file, newer), await readCrd(file, older))),
   );
-  const fields = lists.flat();
-  // Each release up to 0.3.1 has added fields. Later ones need not.
-  expect(fields.length > 0 || newer === null || newer === RELEASES['0.4.1'] || newer === RELEASES['0.4.0']).toBe(true);
-  expect(fields.filter((field) => !readParagraph(older).includes(`\`${field}\``))).toEqual([]);
+  const paragraph = readParagraph(older);
+  expect(lists.flat().filter((field) => !paragraph.includes(`\`${field}\``))).toEqual([]);
+});
+
+test('a field that an older CRD lacks is found', async () => {
+  const text = await readEarlierFile('deploy/webhook/10-crd.yaml', LATEST_RELEASE);
+  expect(listAddedFields(parse(text), parse(text.replace('maxRaftLag:', 'other:')))).toEqual([
+    'spec.policy.maxRaftLag',
+  ]);
 });
