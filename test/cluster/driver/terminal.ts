@@ -29,7 +29,8 @@ export class Terminal {
 
   /** Runs the commands in a shell that ends at the first one that fails. */
   async attempt(commands: string, options?: RunOptions): Promise<Outcome> {
-    return this.start(['bash', '-ec', commands], options).outcome;
+    // Node's pipes are sockets, on which bash may read ~/.bashrc as if sshd had started it.
+    return this.start(['bash', '--norc', '-ec', commands], options).outcome;
   }
 
   /** Like `attempt`, but throws if a command fails. Returns standard output and standard error. */
