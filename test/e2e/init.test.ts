@@ -129,7 +129,7 @@ client-transport-security: {cert-file: /pki/tls.crt, key-file: /pki/tls.key}
 const LEFT_OUT: Readonly<Record<string, Installation & { readonly why: string }>> = {
   'client-certificate-nowhere': {
     container: { command: ['/opt/secretive'], ports: BOTH_PORTS },
-    why: "Its pods don't show which connection settings it needs, so write its EtcdGuard by hand",
+    why: 'If etcd itself serves TLS, write its EtcdGuard by hand',
   },
   'config-file-hidden-and-silent': {
     container: { command: ['etcd', '--config-file=/etc/etcd/other.conf'] },

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import type { MemberEndpoint } from '../../etcd/types.ts';
 import type { ClusterView, MemberView } from '../../decision/cluster-view.ts';
-import type { Answer, StatusAnswer } from '../../decision/situation.ts';
+import { findCause, type Answer, type StatusAnswer } from '../../decision/situation.ts';
 import type { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
 import { askMembers, describeNoAnswers } from '../../status/observation.ts';
 import type { DiscoveredCluster } from './clusters.ts';
 import { isSameHost } from './peers.ts';
 import type { MembersSpec } from './spec-fragment.ts';
-import { findRejectedSetting } from '../../decision/cause.ts';
+import { findRejectedSetting, type Cause } from '../../decision/cause.ts';
 import { hasVotersWithoutPod } from '../../decision/messages/out-of-reach.ts';
 import { splitPeerHost } from '../../decision/messages/surplus-members.ts';
 import { describeCause } from '../../decision/messages/causes.ts';
@@ -33,6 +33,8 @@ export type ConnectionTestResult =
   | {
       readonly kind: 'separate-clusters' | 'settings-rejected' | 'inconclusive';
       readonly hasVotersWithoutPod?: true;
+      /** Why the members gave no status. */
+      readonly causes?: readonly Cause[];
       readonly message: string;
     };
 
@@ -87,13 +89,15 @@ export function classifyAnswers(
     if (answer.kind !== 'error' || findRejectedSetting(answer.cause) === null) continue;
     return {
       kind: 'settings-rejected',
+      causes: [answer.cause],
       message: `${pod} can't be queried: ${describeCause(answer.cause)}`,
     };
   }
   if (hasVotersWithoutPod({ answers, pods: endpoints }))
     return { kind: 'inconclusive', hasVotersWithoutPod: true, message: 'tried from here: its pods are no quorum' };
   const message = `${describeNoAnswers(answers)}; kubectl get etcdguards shows whether etcd-guard reaches them`;
-  return { kind: 'inconclusive', message };
+  const causes = [...answers.values()].flatMap((answer) => findCause(answer) ?? []);
+  return { kind: 'inconclusive', causes, message };
 }
 
 /**

@@ -1,8 +1,10 @@
+import { PASSWORD_LINK } from '../../decision/messages/rejected-credentials.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
 import { deriveAuth } from './authentication.ts';
 import { preloadCertificates } from './certificates.ts';
 import { CLIENT_PORT, findClientUrl, servesTls } from './client-url.ts';
 import type { DiscoveredCluster } from './clusters.ts';
+import { mayBeBehindMesh, MESH_ADVICE, wantsUser } from './diagnosis.ts';
 import type { NamespaceData } from './namespace-data.ts';
 import { mergeFragments, buildFragment, type SpecFragment } from './spec-fragment.ts';
 import { startsStandalone } from './peers.ts';
@@ -44,11 +46,14 @@ export async function discoverConnection(
   const firstAttempt = await attempt(deriveConnection(member, namespaceData));
   if (firstAttempt.testResult.kind !== 'settings-rejected') return firstAttempt;
   // The members rejected the derived settings. Try plain HTTP, then the mounted certificates.
+  const attempts = [firstAttempt];
   for (const tls of [null, deriveTlsFromMounts(member, namespaceData)]) {
     const retry = await attempt(deriveConnection(member, namespaceData, tls));
     if (retry.testResult.kind === 'reached' || retry.testResult.kind === 'separate-clusters') return retry;
+    attempts.push(retry);
   }
-  return firstAttempt;
+  // etcd asks for a user only once the TLS settings are right.
+  return attempts.find(({ testResult }) => wantsUser(testResult)) ?? firstAttempt;
 }
 
 /** Derives `spec.members` from a member's pod. `tls` is null for plain HTTP. */
@@ -80,11 +85,20 @@ function findObstacle(members: readonly Member[], testResult: ConnectionTestResu
     return `each of its pods runs a separate etcd cluster, without peers (--initial-cluster): ${NOT_ONE_CLUSTER}`;
   }
   if (testResult.kind === 'reached') return null;
-  if (testResult.kind === 'settings-rejected') {
-    return `${testResult.message}. Its pods don't show which connection settings it needs, so write its EtcdGuard by hand (docs/etcdguard.md)`;
-  }
+  if (testResult.kind === 'settings-rejected')
+    return `${testResult.message}. ${adviseOnRejection(members, testResult)}`;
   const [unreadableFile] = members.flatMap(({ settings }) => settings.unreadableConfigFile ?? []);
   return unreadableFile === undefined
     ? null
     : `${unreadableFile} has its settings, and can't be read from here: run init where its members answer, or write its EtcdGuard by hand (docs/etcdguard.md). ${testResult.message}`;
+}
+
+/** Returns the next step for members that reject the derived settings. It quotes none of these settings. */
+export function adviseOnRejection(members: readonly Member[], testResult: ConnectionTestResult): string {
+  const byHand = 'write its EtcdGuard by hand (docs/etcdguard.md)';
+  if (wantsUser(testResult)) return `Its pods show no password, so give etcd-guard one (${PASSWORD_LINK})`;
+  if (mayBeBehindMesh(members, testResult)) {
+    return `Its pods show no TLS, so ${MESH_ADVICE}. If etcd itself serves TLS, ${byHand}`;
+  }
+  return `Its pods don't show which connection settings it needs, so ${byHand}`;
 }

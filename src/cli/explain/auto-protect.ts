@@ -1,3 +1,4 @@
+import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { Explanations } from './explanations.ts';
 
 const NOT_PROTECTED = 'not protected';
@@ -48,16 +49,17 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     NOT_PROTECTED,
     'The cluster has an EtcdGuard, but etcd-guard has not yet been able to contact a quorum of its members.',
     'See why: `kubectl describe etcdguard NAME -n NS`.',
-    'Allow traffic from etcd-guard in the NetworkPolicies of that namespace.',
+    'Allow traffic from etcd-guard in the NetworkPolicies of that namespace, and in your service mesh (docs/install/platforms.md#service-meshes).',
   ],
   NeedsSecrets: [
     NOT_PROTECTED,
     'Connecting to the cluster requires a Secret that etcd-guard has no permission to read.',
-    `Turn on \`autoProtect.secrets\`, or protect the cluster ${BY_HAND}, which grants access to that Secret only.`,
+    `To let it read all Secrets, ${describeChartUpgrade('autoProtect.secrets=true')}.`,
+    `Or protect the cluster ${BY_HAND}, which grants access to that Secret only.`,
   ],
   UnknownConnection: [
     NOT_PROTECTED,
-    "The pod specs don't show how to connect to etcd, so no working EtcdGuard can be generated.",
+    "The pod specs don't show how to connect to etcd, or a service mesh closes the connections, so no working EtcdGuard can be generated.",
     'The Event has the cause.',
   ],
   HostNetwork: [NOT_PROTECTED, 'The pods use the host network.', PROTECT_BY_HAND_STEP],
@@ -79,7 +81,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   SharedLabels: [
     NOT_PROTECTED,
     "No selector can distinguish the cluster's pods from other pods.",
-    "Give the cluster's pods a label of their own.",
+    "Give the cluster's pods a label of their own. Add it to the running pods first, with `kubectl label pod`, and then to the pod template. Otherwise the rollout may be denied.",
   ],
   NameTaken: [
     NOT_PROTECTED,

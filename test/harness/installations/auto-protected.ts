@@ -5,7 +5,6 @@ import { CHART } from '../../../scripts/chart/files.ts';
 import { ROOT } from '../../deploy/manifests.ts';
 import { CLAIM_PROTECTION } from '../kubernetes/claims.ts';
 import { readContainerEnvironment, readContainerNodeFlags } from '../processes/container-environment.ts';
-import type { EtcdCluster } from '../etcd/etcd-cluster.ts';
 import { GUARD_USER } from './guarded-cluster.ts';
 import { findHelmBinary } from '../programs/helm.ts';
 import { startKubeApiserver, type KubeApiserver } from '../kubernetes/kube-apiserver.ts';
@@ -182,7 +181,11 @@ export class AutoProtected {
   }
 
   /** Creates a StatefulSet, and a Ready pod of it at the address of each member. */
-  async run(namespace: string, manifest: unknown, { members }: EtcdCluster): Promise<void> {
+  async run(
+    namespace: string,
+    manifest: unknown,
+    { members }: { readonly members: readonly { readonly host: string }[] },
+  ): Promise<void> {
     const { admin } = this.api;
     const sets = `/apis/apps/v1/namespaces/${namespace}/statefulsets`;
     const set = await admin.create(sets, manifest);

@@ -4,12 +4,19 @@ import type { Member } from '../../../kubernetes/members/member.ts';
 import { getQuorumSize } from '../../../decision/cluster-view.ts';
 import { isNamedAfter } from '../../../decision/ordinals.ts';
 import type { Pod } from '../../../objects/pod.ts';
-import { listensOnlyLocally } from '../client-url.ts';
+import { findClientUrl, listensOnlyLocally } from '../client-url.ts';
 import { findMembers } from '../clusters.ts';
 import { getConfigSources, readConfigMaps, type NamespaceData } from '../namespace-data.ts';
 import { listReferencedObjects } from '../spec-fragment.ts';
 import { getInitialHosts } from '../peers.ts';
-import { needsSecrets, discoverConnection, formSeveralClusters, type DiscoveredConnection } from '../connection.ts';
+import { mayBeBehindMesh, MESH_ADVICE, wantsUser } from '../diagnosis.ts';
+import {
+  adviseOnRejection,
+  needsSecrets,
+  discoverConnection,
+  formSeveralClusters,
+  type DiscoveredConnection,
+} from '../connection.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
 import type { ReconcileResult } from './findings.ts';
@@ -57,13 +64,12 @@ export async function discover(
     namespaceData,
     sources.testConnection,
   );
-  if (await lacksSecrets(discovered, membersWithoutSecrets, sources)) return { reason: 'NeedsSecrets' };
+  if (await lacksSecrets(discovered, membersWithoutSecrets, sources)) {
+    return { reason: 'NeedsSecrets', why: mayBeBehindMesh(members, discovered.testResult) ? MESH_ADVICE : '' };
+  }
   if (discovered.obstacle === null) return buildConnection(etcd, discovered, sources.neighbours);
   if (formSeveralClusters(members, discovered.testResult)) return { reason: 'SeveralClusters' };
-  return {
-    reason: 'UnknownConnection',
-    why: describeWithoutSecrets(discovered.obstacle, membersWithoutSecrets, members),
-  };
+  return { reason: 'UnknownConnection', why: describeWithoutSecrets(discovered, membersWithoutSecrets, members) };
 }
 
 /** True if `--initial-cluster` names another etcd of the namespace, or one of its pods. */
@@ -101,6 +107,9 @@ async function lacksSecrets(
   { readSecrets }: DiscoverySources,
 ): Promise<boolean> {
   if (testResult.kind === 'reached' || testResult.kind === 'separate-clusters') return false;
+  const servesPlainHttp = membersWithoutSecrets.every((member) => findClientUrl(member)?.protocol === 'http:');
+  // No Secret helps if a plain connection is closed.
+  if (servesPlainHttp && mayBeBehindMesh(membersWithoutSecrets, testResult)) return false;
   const needsSecret = listReferencedObjects(connection.spec).secrets.length > 0;
   return (
     (needsSecret || (obstacle !== null && membersWithoutSecrets.some(needsSecrets))) && (await readSecrets()) === null
@@ -108,21 +117,24 @@ async function lacksSecrets(
 }
 
 /**
- * Returns the problem as text for an Event. The problem may quote a setting of etcd. If that setting may have come from
- * a Secret, returns a general message instead.
+ * Returns the obstacle as text for an Event. The obstacle may quote a setting of etcd. If that setting may have come
+ * from a Secret, returns a general message instead.
  */
 function describeWithoutSecrets(
-  problem: string,
+  { obstacle, testResult }: DiscoveredConnection,
   membersWithoutSecrets: readonly Member[],
   members: readonly Member[],
 ): string {
   const isFreeOfSecrets =
     membersWithoutSecrets.every(({ settings }) => settings.getValue('listen-client-urls') !== null) &&
     isDeepStrictEqual(membersWithoutSecrets.map(getQuotedSettings), members.map(getQuotedSettings));
-  return isFreeOfSecrets ? `${problem}.` : CONNECTION_UNKNOWN_MESSAGE;
+  if (isFreeOfSecrets) return `${obstacle}.`;
+  return wantsUser(testResult) || mayBeBehindMesh(members, testResult)
+    ? `its members can't be queried. ${adviseOnRejection(members, testResult)}.`
+    : CONNECTION_UNKNOWN_MESSAGE;
 }
 
-/** Returns the settings that a problem may quote. */
+/** Returns the settings that an obstacle may quote. */
 function getQuotedSettings({ settings }: Member) {
   return [settings.unreadableConfigFile, settings.getValue('client-cert-allowed-hostname')];
 }

@@ -2,8 +2,10 @@ import type { ApiError } from '../../../kubernetes/api/api.ts';
 import type { NamespacedName } from '../../../kubernetes/guards/names.ts';
 import { formatNames } from '../../../decision/messages/format.ts';
 import { formatGuardCommand } from '../../../decision/messages/guard-command.ts';
+import { describeChartUpgrade } from '../../../text/chart-value.ts';
 import type { NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
+import { MESH_LINK } from '../diagnosis.ts';
 
 /**
  * The label that turns protection on for a namespace. The value `disabled` excludes a namespace, StatefulSet or
@@ -21,9 +23,9 @@ export const UNPROTECTED_MESSAGES = {
   OptedOut: null,
   NotReady: null,
   NotReached: (etcd) =>
-    `no quorum of its members has answered yet. See why: kubectl describe etcdguard ${etcd.name} -n ${etcd.namespace}`,
-  NeedsSecrets: (etcd) =>
-    `connecting to it needs a Secret that etcd-guard may not read. Turn on autoProtect.secrets, or run: ${formatInitCommand(etcd)}`,
+    `no quorum of its members has answered yet. A NetworkPolicy, or a service mesh or proxy (${MESH_LINK}), may block etcd-guard. See why: kubectl describe etcdguard ${etcd.name} -n ${etcd.namespace}`,
+  NeedsSecrets: (etcd, otherCause) =>
+    `${otherCause === '' ? '' : `${otherCause}. Otherwise, `}connecting to it needs a Secret that etcd-guard may not read. Either ${describeChartUpgrade('autoProtect.secrets=true')}, or run: ${formatInitCommand(etcd)}`,
   UnknownConnection: (_, why) => why,
   HostNetwork: (etcd) =>
     `its pods are on the host network, which auto-protect does not connect to. Protect it with: ${formatInitCommand(etcd)}`,
@@ -33,7 +35,8 @@ export const UNPROTECTED_MESSAGES = {
     `it has members outside of this ${etcd.kind}. If all of them are pods of this namespace, give it one EtcdGuard that selects them all (docs/protect-your-etcd.md). Members elsewhere are not supported: an EtcdGuard would count them as down.`,
   SeveralClusters: () =>
     "its pods don't form one cluster: they run separate etcd clusters, each with its own data. Check that --initial-cluster lists all members. Before you replace a pod, check which one has your data.",
-  SharedLabels: (_, others) => `its pods have the same labels as ${others}. Give its pods a label of their own.`,
+  SharedLabels: (_, others) =>
+    `its pods have the same labels as ${others}. Give its pods a label of their own. Add it to the running pods first, with kubectl label pod, and then to the pod template. Otherwise the rollout may be denied.`,
   NameTaken: ({ name }) =>
     `EtcdGuard ${name} selects other pods. Correct its selector, or write an EtcdGuard with another name.`,
   SystemNamespace: ({ namespace }) => `namespace ${namespace} is never protected. Run it in a namespace of its own.`,

@@ -4,6 +4,7 @@ import { getDeletionProtection, listProtectedClaims } from '../../../kubernetes/
 import { guardsIn } from '../../../kubernetes/guards/guard-resource.ts';
 import type { Namespace } from '../../../objects/kinds.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
+import { describeChartUpgrade } from '../../../text/chart-value.ts';
 import type { Json } from '../../../text/json.ts';
 import type { RecordEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
@@ -57,7 +58,7 @@ export class GuardWriter {
     if (getDeletionProtection(patched) === true) return;
     this.reportEndOfProtection(
       guard,
-      'etcd-guard now runs without autoProtect.deletionProtection. Set that to true again to keep them',
+      `etcd-guard now runs without autoProtect.deletionProtection. To keep them, ${describeChartUpgrade('autoProtect.deletionProtection=true')}`,
     );
   }
 

@@ -1,12 +1,15 @@
 import { describeHowToProtect } from '../../../decision/messages/deletion-protection.ts';
 import { MAY_RUN_ELSEWHERE } from '../../../decision/messages/out-of-reach.ts';
+import { PASSWORD_LINK } from '../../../decision/messages/rejected-credentials.ts';
+import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
 import { getClaimNames } from '../../../kubernetes/members/claims.ts';
 import { describeCrowdedNode, describeEphemeralData, type NodeCache } from '../../../status/placement.ts';
 import type { Json } from '../../../text/json.ts';
 import { CLIENT_PORT, findClientUrl, listensOnlyLocally } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
-import { discoverConnection } from '../connection.ts';
+import { discoverConnection, formSeveralClusters } from '../connection.ts';
+import { mayBeBehindMesh, MESH_ADVICE, wantsUser } from '../diagnosis.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
 import { buildBudget, readDisruptionBudgets } from './budget.ts';
@@ -67,9 +70,9 @@ export async function proposeProtection(
     testResult,
     obstacle: connectionObstacle,
   } = await discoverConnection(cluster, namespace.namespaceData, testConnection);
-  if (connectionObstacle !== null) return skip(connectionObstacle);
-  const policy = await proposePolicy(cluster, testResult.kind === 'reached' ? testResult.voters : 0, reader);
   const existing = namespace.guards.find(({ name }) => name === existingGuard);
+  if (connectionObstacle !== null && !lacksOnlyPassword(cluster, testResult, existing)) return skip(connectionObstacle);
+  const policy = await proposePolicy(cluster, testResult.kind === 'reached' ? testResult.voters : 0, reader);
   const kept = keepDeletionProtection(existing);
   const { members, notes: secretNotes } = keepUserSecrets(connection.spec, existing);
   const proposedPolicy = { ...policy.spec, ...kept.spec };
@@ -77,6 +80,7 @@ export async function proposeProtection(
   const notes = [
     ...connection.notes,
     testResult.message,
+    ...adviseOnFailedTest(cluster, testResult, existing),
     ...secretNotes,
     ...warnOfVotersWithoutPod(testResult, policy.size, cluster.members.length),
     ...policy.notes,
@@ -89,6 +93,31 @@ export async function proposeProtection(
   const budget = budgets && buildBudget(cluster, policy.size, budgets);
   if (budget === null) return { objects, notes };
   return { objects: [budget, ...objects], notes: [...notes, BUDGET_NOTE] };
+}
+
+/** True if the proposed EtcdGuard works once it names a Secret with the password. */
+function lacksOnlyPassword(
+  { members }: DiscoveredCluster,
+  testResult: ConnectionTestResult,
+  existing: EtcdGuard | undefined,
+): boolean {
+  const auth = existing?.spec.members.auth;
+  // The manifests keep an existing password only if it is given by `secretName`.
+  const wouldDropPassword = auth !== undefined && auth.secretName === undefined;
+  return wantsUser(testResult) && !wouldDropPassword && !formSeveralClusters(members, testResult);
+}
+
+/** Returns a note if the proposed EtcdGuard needs a further step before it reaches etcd. */
+function adviseOnFailedTest(
+  { members }: DiscoveredCluster,
+  testResult: ConnectionTestResult,
+  existing: EtcdGuard | undefined,
+): readonly string[] {
+  if (mayBeBehindMesh(members, testResult)) return [MESH_ADVICE];
+  if (!wantsUser(testResult) || existing?.spec.members.auth !== undefined) return [];
+  return [
+    `warning: etcd-guard can't protect this etcd without a password, and its pods show none. After you apply this, add the password (${PASSWORD_LINK})`,
+  ];
 }
 
 /** Returns a note if the members have PVCs, and the EtcdGuard of this name will have no deletion protection. */
@@ -142,7 +171,7 @@ function findObstacle({ members, selector }: DiscoveredCluster, namespace: EtcdN
     return "it listens only on loopback or a Unix socket, so etcd-guard can't reach it from outside its pod";
   }
   return selector === null
-    ? 'other pods of the namespace have the same labels: give its pods a label of their own, so that an EtcdGuard can select them'
+    ? 'other pods of the namespace have the same labels: give its pods a label of their own, so that an EtcdGuard can select them. Add it to the running pods first, and then to the pod template'
     : null;
 }
 

@@ -308,6 +308,50 @@ describe('a new etcd', () => {
     expect(events).toMatchObject([{ reason: 'UnknownConnection', message: expect.not.stringContaining('canary') }]);
   });
 
+  const LAUNCHER = {
+    replicas: 1,
+    args: ['etcd'],
+    container: { ports: [{ containerPort: 2379 }, { containerPort: 2380 }] },
+  };
+  test.each<[string, Partial<typeof USUAL>, reason: string, namesMesh: boolean]>([
+    ['plain HTTP', {}, 'UnknownConnection', true],
+    [
+      'plain HTTP and a Secret',
+      { container: { envFrom: [{ secretRef: { name: 'env' } }] } },
+      'UnknownConnection',
+      true,
+    ],
+    ['no client URL', LAUNCHER, 'NeedsSecrets', true],
+    ['TLS', { args: SELF_SIGNED }, 'NeedsSecrets', false],
+  ])(
+    'gets an Event with the likely cause if its pods show %s, and close each connection',
+    async (_, options, reason, namesMesh) => {
+      trial = async () => ({ kind: 'settings-rejected', causes: [{ kind: 'ClosedAtOnce' }], message: 'closed' });
+      install(options);
+      await advanceSeconds();
+      expect(listEventReasons()).toEqual([reason]);
+      expect(events[0]?.message.includes('platforms.md#service-meshes')).toBe(namesMesh);
+    },
+  );
+
+  test.each([
+    [{ kind: 'ClosedAtOnce' }, '#service-meshes'],
+    [{ kind: 'UserMissing', method: 'Status', user: null }, '#add-a-password'],
+  ] as const)("gets the next step for %j even if its Event must not quote etcd's settings", async (cause, link) => {
+    start({ readsAllSecrets: true });
+    trial = async () => ({ kind: 'settings-rejected', causes: [cause], message: 'canary' });
+    install(LAUNCHER);
+    await advanceSeconds();
+    expect(events[0]?.message).toContain(link);
+    expect(events[0]?.message).not.toContain('canary');
+  });
+
+  test('is advised to keep the other chart values when it needs Secrets', async () => {
+    install({ container: { env: [{ ...password, valueFrom: { secretKeyRef } }] } });
+    await advanceSeconds();
+    expect(events[0]?.message).toContain('--reset-then-reuse-values --set autoProtect.secrets=true');
+  });
+
   test('has at most 16 of its ConfigMaps read, however many it mounts', async () => {
     const volumes = Array.from({ length: 500 }, (_, at) => ({ configMap: { name: `c${at}` } }));
     install({ podSpec: { volumes } });
@@ -1112,7 +1156,9 @@ describe('deletion protection', () => {
     start();
     await advanceSeconds();
     expect(findGuard()).not.toHaveProperty(FIELD);
-    expect(listWarnings()).toEqual([expect.stringMatching(/data-etcd-2 has ended: .* autoProtect.deletionProtection/)]);
+    expect(listWarnings()).toEqual([
+      expect.stringMatching(/data-etcd-2 has ended: .*-reuse-values --set autoProtect.deletionProtection=true/),
+    ]);
   });
 
   test('stays without the flag if a user has set it', async () => {

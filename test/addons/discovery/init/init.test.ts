@@ -292,7 +292,7 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
       ),
       {},
       `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP
-  other pods of the namespace have the same labels: give its pods a label of their own, so that an EtcdGuard can select them
+  other pods of the namespace have the same labels: give its pods a label of their own, so that an EtcdGuard can select them. Add it to the running pods first, and then to the pod template
 etcd-guard: no etcd to protect in namespace default (-A for all)
 `,
     ],
@@ -328,12 +328,40 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
       expect(err).toContain(why);
     });
 
-    test('tries the certificates that the pods mount when the members reject the derived settings', async () => {
-      const ca = await CertificateAuthority.create();
-      const client = await ca.issue({ commonName: 'client' });
-      const files = { 'ca.crt': ca.cert, 'tls.crt': client.cert, 'tls.key': client.key };
-      const data = Object.entries(files).map(([key, text]) => [key, btoa(text)]);
-      const spec = `
+    const WANTS_USER: ConnectionTestResult = {
+      kind: 'settings-rejected',
+      causes: [{ kind: 'UserUnknown', method: 'Status', user: null }],
+      message: 'it wants a user',
+    };
+
+    test('prints the manifests with a warning if only the password is unknown', async () => {
+      const { out, err } = await run(new FakeKubernetes(...buildPods(PLAIN_FLAGS)), {}, WANTS_USER);
+      expect(out).toContain('unknown: AllowUntilSeen');
+      expect(err).toMatch(/warning: .*#add-a-password/);
+    });
+
+    test('prints nothing for separate clusters that want a user', async () => {
+      expect((await run(new FakeKubernetes(...buildPods(ALONE)), {}, WANTS_USER)).out).toBe('');
+    });
+
+    test.each([
+      [{ secretName: 'login' }, /secretName: login/],
+      [{ password: { name: 'login', key: 'password' } }, /^$/],
+    ])("does not drop an existing EtcdGuard's password %j, which the pods don't show", async (auth, manifests) => {
+      const guard = guardObject({ spec: { members: { auth } } });
+      const { out, err } = await run(new FakeKubernetes(...buildPods(PLAIN_FLAGS), guard), {}, WANTS_USER);
+      expect(out).toMatch(manifests);
+      expect(err).not.toContain('without a password');
+    });
+
+    test.each([reachedResult(3), WANTS_USER])(
+      'falls back to the certificates that the pods mount, if their test says "$message"',
+      async (result) => {
+        const ca = await CertificateAuthority.create();
+        const client = await ca.issue({ commonName: 'client' });
+        const files = { 'ca.crt': ca.cert, 'tls.crt': client.cert, 'tls.key': client.key };
+        const data = Object.entries(files).map(([key, text]) => [key, btoa(text)]);
+        const spec = `
 volumes: [{name: pki, secret: {secretName: pki}}]
 containers:
   - name: c
@@ -341,16 +369,17 @@ containers:
     env: [{name: ETCD_LISTEN_CLIENT_URLS, value: 'https://0.0.0.0:2379'}]
     volumeMounts: [{name: pki, mountPath: /pki}]
 `;
-      const kubernetes = new FakeKubernetes(...buildPods(spec), {
-        kind: 'Secret',
-        metadata: { name: 'pki', namespace: 'default' },
-        data: Object.fromEntries(data),
-      });
-      const { out } = await run(kubernetes, {}, ({ tls }) =>
-        tls?.keySecret ? reachedResult(3) : { kind: 'settings-rejected', message: 'it refuses our side' },
-      );
-      expect(out).toContain('keySecret:\n        name: pki\n        key: tls.key\n');
-    });
+        const kubernetes = new FakeKubernetes(...buildPods(spec), {
+          kind: 'Secret',
+          metadata: { name: 'pki', namespace: 'default' },
+          data: Object.fromEntries(data),
+        });
+        const { out } = await run(kubernetes, {}, ({ tls }) =>
+          tls?.keySecret ? result : { kind: 'settings-rejected', message: 'it refuses our side' },
+        );
+        expect(out).toContain('keySecret:\n        name: pki\n        key: tls.key\n');
+      },
+    );
 
     test('still reports an existing EtcdGuard', async () => {
       const kubernetes = new FakeKubernetes(...buildPods(ALONE), guardObject());

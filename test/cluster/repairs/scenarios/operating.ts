@@ -93,7 +93,7 @@ async function runInReplica(site: Site): Promise<void> {
 /** Runs `init` in etcd-guard's pod: for the namespace, for one etcd cluster, and for all namespaces. */
 async function recreateGuard({ etcd, terminal }: Site): Promise<void> {
   const init = readInlineCode('docs/runbooks/EtcdGuardUnguardedPods.md', 'kubectl exec', getNames(etcd));
-  for (const command of [init, init.replace(' init', ` init ${etcd.name}`)]) {
+  for (const command of [init, readBlock('docs/etcdguard.md:create-guard', getNames(etcd))]) {
     await etcd.patchGuard({ policy: { deletionProtection: false } });
     await retry('the EtcdGuard is deleted', () => etcd.kubectl('delete', 'etcdguard', etcd.name));
     // Auto-protect may have created the EtcdGuard again meanwhile.
