@@ -43,7 +43,7 @@ tolerations: []
 affinity: {}
 
 webhook:
-  # What happens to deletions while no replica responds, in namespaces that you have labelled yourself. `Fail` denies them. `Ignore` allows them without a check, also for PVCs.
+  # What happens to deletions while no replica responds, in namespaces that you have labelled yourself. `Fail` denies them for pods, and leaves PVCs to `autoProtect.failurePolicy`. `Ignore` allows them without a check, also for PVCs. In namespaces that auto-protect has labelled, only `autoProtect.failurePolicy` applies.
   failurePolicy: Fail
   # Like `webhook.failurePolicy`, but only for evictions. With `Ignore`, only PodDisruptionBudgets limit evictions while no replica responds.
   evictionFailurePolicy: Fail
@@ -189,7 +189,7 @@ autoProtect:
   enabled: false
   # Lets etcd-guard read the Secrets of all namespaces, so that auto-protect can protect etcd clusters that require a client certificate or a password.
   secrets: false
-  # What happens while no replica responds in time, in namespaces that auto-protect has labelled. `Ignore` allows deletions and evictions without a check. `FailForEtcd` denies them for etcd's pods and PVCs. `Fail` also denies other evictions and PVC deletions. For PVCs, this value also applies in namespaces that you have labelled yourself.
+  # What happens while no replica responds in time, in namespaces that auto-protect has labelled. `Ignore` allows deletions and evictions without a check. `FailForEtcd` denies the deletion of etcd's running pods, but an eviction or a PVC's deletion only if the pod or PVC has `etcd` in its name. `Fail` also denies other evictions and PVC deletions. For PVCs, this value also applies in namespaces that you have labelled yourself.
   failurePolicy: Ignore
   # Turns on deletion protection in the EtcdGuards that auto-protect creates. Their PVCs and namespaces can then be deleted only after you turn deletion protection off. Leave this off where automation deletes etcd clusters.
   deletionProtection: false

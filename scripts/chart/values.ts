@@ -149,7 +149,7 @@ export const VALUES: readonly Value[] = [
   {
     name: 'webhook.failurePolicy',
     description:
-      'What happens to deletions while no replica responds, in namespaces that you have labelled yourself. `Fail` denies them. `Ignore` allows them without a check, also for PVCs.',
+      'What happens to deletions while no replica responds, in namespaces that you have labelled yourself. `Fail` denies them for pods, and leaves PVCs to `autoProtect.failurePolicy`. `Ignore` allows them without a check, also for PVCs. In namespaces that auto-protect has labelled, only `autoProtect.failurePolicy` applies.',
     schema: { enum: ['Fail', 'Ignore'] },
     webhookTemplates: setFailurePolicies(['pods', 'claims', 'restarts'], '.Values.webhook.failurePolicy'),
     defaultValue: 'Fail',
@@ -463,7 +463,7 @@ export const COMPONENT_VALUES: readonly Value[] = [
   {
     name: 'autoProtect.failurePolicy',
     description:
-      "What happens while no replica responds in time, in namespaces that auto-protect has labelled. `Ignore` allows deletions and evictions without a check. `FailForEtcd` denies them for etcd's pods and PVCs. `Fail` also denies other evictions and PVC deletions. For PVCs, this value also applies in namespaces that you have labelled yourself.",
+      "What happens while no replica responds in time, in namespaces that auto-protect has labelled. `Ignore` allows deletions and evictions without a check. `FailForEtcd` denies the deletion of etcd's running pods, but an eviction or a PVC's deletion only if the pod or PVC has `etcd` in its name. `Fail` also denies other evictions and PVC deletions. For PVCs, this value also applies in namespaces that you have labelled yourself.",
     schema: { enum: ['Fail', 'FailForEtcd', 'Ignore'] },
     webhookTemplates: {
       ...setFailurePolicies(['pods.auto', 'claims.auto', 'restarts.auto'], `${IS_FAIL} | ternary "Fail" "Ignore"`),

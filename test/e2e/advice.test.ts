@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { DEPLOY, parseObjects } from '../deploy/manifests.ts';
-import { CertificateAuthority } from '../harness/network/certificates.ts';
 import { raiseAlarm } from '../harness/etcd/etcd-alarms.ts';
 import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
 import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
@@ -41,7 +40,6 @@ describe('printed advice', { timeout: 180_000 }, () => {
 
   beforeAll(async () => {
     requireBinary('jq');
-    requireBinary('openssl');
     cluster = await GuardedCluster.start(inject('program'), {
       manifests: ['components/exclusive-locks/crd.yaml'],
     });
@@ -65,16 +63,13 @@ describe('printed advice', { timeout: 180_000 }, () => {
 
   /** Installs the parts of an installation that the commands read. */
   async function install(): Promise<void> {
-    const { cert, key } = await (await CertificateAuthority.create()).issue({ commonName: 'guard' });
-    const data = { 'tls.crt': btoa(cert), 'tls.key': btoa(key) };
-    const metadata = { name: 'etcd-guard-tls', namespace: 'etcd-guard' };
     const lock = {
       apiVersion: 'etcd-guard.io/v1alpha1',
       kind: 'ExclusiveLock',
       metadata: { name: 'red', namespace: 'default' },
       spec: { selector: { matchLabels: { aura: 'red' } } },
     };
-    await api.apply({ apiVersion: 'v1', kind: 'Secret', metadata, data }, lock);
+    await api.apply(lock);
     for (const file of ['30-service.yaml', '50-network-policy.yaml']) {
       await api.apply(...parseObjects(readFileSync(join(DEPLOY, 'webhook', file), 'utf8')));
     }
