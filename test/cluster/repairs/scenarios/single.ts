@@ -1,6 +1,7 @@
 // "No spare node" and "Grow back to three members". test/cluster/nodes runs them after the loss of nodes.
 import type { V1PersistentVolume, V1PersistentVolumeClaim } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
+import { readInlineCode } from '../../../harness/docs/inline-code.ts';
 import { defer } from '../../driver/scope.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { install } from '../install.ts';
@@ -44,9 +45,11 @@ async function moveAside({ etcd, page }: Site, claim: string): Promise<void> {
 }
 
 /** The state is still `new`, so the added pods bootstrap an empty cluster. Follows "After scaling up a single member". */
-async function scaleUpByMistake({ etcd, page }: Site): Promise<void> {
+async function scaleUpByMistake({ etcd, page, terminal }: Site): Promise<void> {
   await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=3');
   await retry('etcd-2 takes a write', () => etcd.etcdctl('etcd-2', ['put', 'kept/stray', 'yes']));
+  const list = readInlineCode('docs/repair.md', 'kubectl exec NAME-0', { NAME: etcd.name, NS: etcd.namespace });
+  assert.equal((await terminal.paste(list)).match(/started/g)?.length, 1);
   await page.follow('docs/lift-protection.md:suspend');
   await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=1');
   await waitUntil('only etcd-0 is left', () => etcd.pods.size === 1);
