@@ -41,6 +41,8 @@ const ANNOUNCED: readonly (readonly [command: RegExp, notice: RegExp])[] = [
 /** Commands that change only the etcd cluster or etcd-guard, and delete no data unless etcd-guard allows that. */
 const CONTAINED = [
   /^kubectl (?:delete|annotate) pod /,
+  // It only removes the two annotations of break-glass.
+  /^kubectl annotate VALUE VALUE- VALUE-$/,
   /^kubectl set image pod\//,
   /^kubectl create --raw \S+\/eviction /,
   /^kubectl (?:patch|delete|annotate) etcdguard /,
