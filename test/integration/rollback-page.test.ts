@@ -11,6 +11,7 @@ const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
 /** What the docs call each released revision. */
 const VERSIONS = {
+  [RELEASES['0.7.2']]: '0.7.2',
   [RELEASES['0.7.1']]: '0.7.1',
   [RELEASES['0.7.0']]: '0.7.0',
   [RELEASES['0.6.0']]: '0.6.0',
@@ -55,6 +56,7 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 test.each([
   [LATEST_RELEASE, null],
   ...casesNightly([
+    [RELEASES['0.7.1'], RELEASES['0.7.2']],
     [RELEASES['0.7.0'], RELEASES['0.7.1']],
     [RELEASES['0.6.0'], RELEASES['0.7.0']],
     [RELEASES['0.5.0'], RELEASES['0.6.0']],
