@@ -1,5 +1,6 @@
 import { findRejectedSetting } from '../decision/cause.ts';
 import { describeCause } from '../decision/messages/causes.ts';
+import { listProxyAdvice, type ConnectionEvidence } from '../decision/messages/proxy.ts';
 import type { Answer, Policy } from '../decision/situation.ts';
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 
@@ -23,7 +24,9 @@ const LOOPBACK_HINT =
   "An etcd server that is embedded in another program may listen on loopback only, and then can't be protected: label its StatefulSet etcd-guard.io/protect=disabled, or delete an EtcdGuard that you wrote";
 
 /** The members' answers, or the reason why etcd-guard could not query them. */
-type AnswersOrFailure = { readonly answers: ReadonlyMap<string, Answer> } | { readonly failure: string };
+type AnswersOrFailure =
+  | { readonly answers: ReadonlyMap<string, Answer>; readonly pods?: ConnectionEvidence['pods'] }
+  | { readonly failure: string };
 
 /**
  * Builds the InForce condition. With `policy.unknown: AllowUntilSeen`, a guard allows deletions that it can't
@@ -42,10 +45,9 @@ export function buildInForceCondition(
     REASONS.find(({ matches }) => failures.some(({ answer }) => matches(answer))) ?? {};
   const details = failures.map(({ pod, answer }) => `${pod}: ${describeCause(answer.cause)}`).join('; ');
   const message = `${NEVER_SEEN_MESSAGE}: ${details || describeAnsweringMembers(result.answers)}`;
-  return buildFalseCondition(
-    reason,
-    reason === 'NotInForceConnectionRefused' ? `${message}. ${LOOPBACK_HINT}` : message,
-  );
+  const proxyHints = listProxyAdvice({ pods: [], ...result }).map(([text]) => text);
+  const hints = reason === 'NotInForceConnectionRefused' ? [LOOPBACK_HINT] : proxyHints;
+  return buildFalseCondition(reason, [message, ...hints].join('. '));
 }
 
 /** Says why there is no quorum although every member answers. */

@@ -434,7 +434,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         'False UnknownResource: the API server has no such namespaced resource: statefulsets (is statefulsets.apps meant?), gizmos.example.com',
       );
       expect(await waitForCondition(room, 'unasked', ['InForce', 'ResourceNotAsked'])).toBe(
-        'False ResourceNotAsked: the rules of ValidatingWebhookConfiguration etcd-guard-locks do not name cronjobs.batch, so they are not locked: add them to exclusiveLocks.resources of the chart, or to your kustomization',
+        'False ResourceNotAsked: the rules of ValidatingWebhookConfiguration etcd-guard-locks do not name cronjobs.batch, so they are not locked: add them to exclusiveLocks.resources of the chart (with --reset-then-reuse-values), or to your kustomization',
       );
       expect(await waitForCondition(room, 'unasked', ['Counted', 'NotCounted'])).toBe(
         'False NotCounted: matched leaves out secrets (no permission to list them); these are locked, too',

@@ -42,3 +42,10 @@ test('suggests opting out when a refused connection may be due to an embedded et
     /listen on loopback only.*etcd-guard.io\/protect=disabled/,
   );
 });
+
+test.each([true, false])('names a mesh for a closed connection unless the pod shows TLS: %s', (servesTls) => {
+  const answers = new Map<string, Answer>([['etcd-0', { kind: 'error', cause: { kind: 'ClosedAtOnce' } }]]);
+  const pods = [{ name: 'etcd-0', servesTls }];
+  const condition = buildInForceCondition({ unknown: 'AllowUntilSeen' }, false, { answers, pods });
+  expect(condition?.message.includes('platforms.md#service-meshes')).toBe(!servesTls);
+});

@@ -1,10 +1,10 @@
 // Recognizes the failures of a connection test that have a fix of their own.
 import type { Cause } from '../../decision/cause.ts';
+import { MESH_LINK } from '../../decision/messages/proxy.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
 import { servesTls } from './client-url.ts';
 import type { ConnectionTestResult } from './connection-check.ts';
 
-export const MESH_LINK = 'docs/install/platforms.md#service-meshes';
 export const MESH_ADVICE = `a service mesh or another proxy may be closing etcd-guard's connections: if so, let them through to etcd's client port (${MESH_LINK})`;
 
 /** True if connections are closed or reset as by a sidecar that requires mTLS, and the pods show no TLS. */

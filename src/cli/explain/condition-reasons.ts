@@ -99,7 +99,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   ],
   NotInForceTLS: [
     NOT_IN_FORCE,
-    "The TLS settings of the members and of the EtcdGuard don't match.",
+    "The TLS settings of the members and of the EtcdGuard don't match, or a service mesh closes the connections (docs/install/platforms.md#service-meshes).",
     `Set the CA in spec.members.tls, and a client certificate if etcd requires one. \`${formatGuardCommand('init -n NS')}\` finds both.`,
   ],
   NotInForceLogin: [

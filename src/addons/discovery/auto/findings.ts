@@ -2,10 +2,10 @@ import type { ApiError } from '../../../kubernetes/api/api.ts';
 import type { NamespacedName } from '../../../kubernetes/guards/names.ts';
 import { formatNames } from '../../../decision/messages/format.ts';
 import { formatGuardCommand } from '../../../decision/messages/guard-command.ts';
+import { MESH_LINK } from '../../../decision/messages/proxy.ts';
 import { describeChartUpgrade } from '../../../text/chart-value.ts';
 import type { NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
-import { MESH_LINK } from '../diagnosis.ts';
 
 /**
  * The label that turns protection on for a namespace. The value `disabled` excludes a namespace, StatefulSet or

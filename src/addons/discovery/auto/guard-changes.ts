@@ -125,7 +125,7 @@ async function referencesMissingObject({ namespace, spec }: EtcdGuard, sources: 
  */
 function repeatsUnansweredConnection(candidate: MembersSpec, { spec, status }: EtcdGuard, etcd: FoundEtcd): boolean {
   // With these reasons the members do answer, with an error. Discovery needs that error to try other settings.
-  if (/^NotInForce(TLS|Login|NoQuorum)/.test(status.reason ?? '')) return false;
+  if (status.conditions?.some(({ reason }) => /^NotInForce(TLS|Login|NoQuorum)/.test(reason))) return false;
   const getPorts = ({ port }: MembersSpec) => (port === undefined ? getPodPorts(etcd) : [port]);
   const { members } = spec;
   return (

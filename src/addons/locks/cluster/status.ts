@@ -150,6 +150,6 @@ export function findEnforcementGap(
     (name) => !namespaceWebhooks.some((webhook) => coversResource(webhook, lock, name)),
   );
   if (uncoveredResources.length === 0) return null;
-  const message = `the rules of ValidatingWebhookConfiguration ${configuration} do not name ${uncoveredResources.join(', ')}, so they are not locked: add them to exclusiveLocks.resources of the chart, or to your kustomization`;
+  const message = `the rules of ValidatingWebhookConfiguration ${configuration} do not name ${uncoveredResources.join(', ')}, so they are not locked: add them to exclusiveLocks.resources of the chart (with --reset-then-reuse-values), or to your kustomization`;
   return buildFalseCondition(PARTLY_ENFORCED_REASON, message);
 }
