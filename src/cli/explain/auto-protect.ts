@@ -81,7 +81,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   SharedLabels: [
     NOT_PROTECTED,
     "No selector can distinguish the cluster's pods from other pods.",
-    "Give the cluster's pods a label of their own. Add it to the running pods first, with `kubectl label pod`, and then to the pod template. Otherwise the rollout may be denied.",
+    "Give the cluster's pods a label of their own. Add it to the running pods first, and then to the pod template. Otherwise the rollout may be denied.",
   ],
   NameTaken: [
     NOT_PROTECTED,

@@ -36,7 +36,7 @@ export const UNPROTECTED_MESSAGES = {
   SeveralClusters: () =>
     "its pods don't form one cluster: they run separate etcd clusters, each with its own data. Check that --initial-cluster lists all members. Before you replace a pod, check which one has your data.",
   SharedLabels: (_, others) =>
-    `its pods have the same labels as ${others}. Give its pods a label of their own. Add it to the running pods first, with kubectl label pod, and then to the pod template. Otherwise the rollout may be denied.`,
+    `its pods have the same labels as ${others}. Give its pods a label of their own. Add it to the running pods first, and then to the pod template. Otherwise the rollout may be denied.`,
   NameTaken: ({ name }) =>
     `EtcdGuard ${name} selects other pods. Correct its selector, or write an EtcdGuard with another name.`,
   SystemNamespace: ({ namespace }) => `namespace ${namespace} is never protected. Run it in a namespace of its own.`,

@@ -8,7 +8,7 @@ import { describeCrowdedNode, describeEphemeralData, type NodeCache } from '../.
 import type { Json } from '../../../text/json.ts';
 import { CLIENT_PORT, findClientUrl, listensOnlyLocally } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
-import { discoverConnection, formSeveralClusters } from '../connection.ts';
+import { discoverConnection, formSeveralClusters, type DiscoveredConnection } from '../connection.ts';
 import { mayBeBehindMesh, MESH_ADVICE, wantsUser } from '../diagnosis.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
@@ -65,13 +65,11 @@ export async function proposeProtection(
       `EtcdGuard ${cluster.name} selects other pods, and replacing it would leave them unprotected: delete it if they need no protection, or write an EtcdGuard with another name (docs/etcdguard.md)`,
     );
   }
-  const {
-    connection,
-    testResult,
-    obstacle: connectionObstacle,
-  } = await discoverConnection(cluster, namespace.namespaceData, testConnection);
   const existing = namespace.guards.find(({ name }) => name === existingGuard);
-  if (connectionObstacle !== null && !lacksOnlyPassword(cluster, testResult, existing)) return skip(connectionObstacle);
+  const discovered = await discoverConnection(cluster, namespace.namespaceData, testConnection);
+  const connectionObstacle = findConnectionObstacle(cluster, discovered, existing);
+  if (connectionObstacle !== null) return skip(connectionObstacle);
+  const { connection, testResult } = discovered;
   const policy = await proposePolicy(cluster, testResult.kind === 'reached' ? testResult.voters : 0, reader);
   const kept = keepDeletionProtection(existing);
   const { members, notes: secretNotes } = keepUserSecrets(connection.spec, existing);
@@ -95,16 +93,17 @@ export async function proposeProtection(
   return { objects: [budget, ...objects], notes: [...notes, BUDGET_NOTE] };
 }
 
-/** True if the proposed EtcdGuard works once it names a Secret with the password. */
-function lacksOnlyPassword(
+/** Returns why the connection rules out an EtcdGuard, or null. A missing password does not, since it can be added. */
+function findConnectionObstacle(
   { members }: DiscoveredCluster,
-  testResult: ConnectionTestResult,
+  { obstacle, testResult }: DiscoveredConnection,
   existing: EtcdGuard | undefined,
-): boolean {
+): string | null {
+  if (!wantsUser(testResult) || formSeveralClusters(members, testResult)) return obstacle;
   const auth = existing?.spec.members.auth;
   // The manifests keep an existing password only if it is given by `secretName`.
   const wouldDropPassword = auth !== undefined && auth.secretName === undefined;
-  return wantsUser(testResult) && !wouldDropPassword && !formSeveralClusters(members, testResult);
+  return wouldDropPassword ? obstacle : null;
 }
 
 /** Returns a note if the proposed EtcdGuard needs a further step before it reaches etcd. */
