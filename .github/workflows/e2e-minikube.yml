@@ -16,6 +16,7 @@ on:
       - docs/metrics.md
       - docs/observability.md
       - docs/operating.md
+      - docs/overrides.md
       - docs/releases.md
       - docs/repair.md
       - docs/replace-member.md

@@ -48,7 +48,7 @@ describe('a command that reaches beyond its etcd cluster, or deletes data, is an
   });
 
   const pages = listFiles(
-    'docs/{refused,operating,lift-protection,remove-etcd,deletion-protection,guard-down}.md',
+    'docs/{refused,operating,overrides,remove-etcd,deletion-protection,guard-down}.md',
     'docs/runbooks/*.md',
   );
   test.each(pages)('in the same section of %s', (page) => {

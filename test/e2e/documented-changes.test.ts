@@ -27,8 +27,8 @@ const HELM_REAPPLY = readInlineCode('docs/certificates.md', 'helm upgrade etcd-g
 const INIT = readBlock('docs/protect-your-etcd.md:apply');
 
 const GUARD_ROWS: readonly Row[] = [
-  ['suspending', readBlock('docs/lift-protection.md:suspend'), { 'spec.suspend': true }],
-  ['resuming', readBlock('docs/lift-protection.md:resume'), { 'spec.suspend': false }],
+  ['suspending', readBlock('docs/overrides.md:suspend'), { 'spec.suspend': true }],
+  ['resuming', readBlock('docs/overrides.md:resume'), { 'spec.suspend': false }],
   [
     'turning deletion protection off',
     readBlock('docs/remove-etcd.md:turn-off-protection'),

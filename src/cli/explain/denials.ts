@@ -71,7 +71,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'A rollout is switching etcd between HTTP and TLS. An EtcdGuard connects to all members in the same way, so no setting reaches them all until the rollout is done.',
       `If the rollout switches the peer URLs too, undo it, for example with \`kubectl rollout undo\` or in etcd's chart. etcd's member list keeps the old peer URLs, so only this denial keeps etcd running. To switch them, follow etcd's guide (${PEER_URL_GUIDE}).`,
       `${SUSPEND_WARNING}. So the message offers to suspend the EtcdGuard only if the pods show that the peer URLs keep their scheme. Run its three commands in that case. Data that does not outlive its pod is lost.`,
-      'If the pods hide their peer URLs, as with a config file, compare the new ones with `etcdctl member list`. Only if they are the same, and etcd may stop, suspend the EtcdGuard until the rollout is done (docs/lift-protection.md#suspend-an-etcdguard).',
+      'If the pods hide their peer URLs, as with a config file, compare the new ones with `etcdctl member list`. Only if they are the same, and etcd may stop, suspend the EtcdGuard until the rollout is done (docs/overrides.md#suspend-an-etcdguard).',
       'Auto-protect adopts the new settings. In an EtcdGuard of your own, update spec.members.tls.',
     ],
     [

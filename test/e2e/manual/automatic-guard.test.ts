@@ -92,8 +92,8 @@ describe('everyday tasks', () => {
 
   test("break-glass deletes the leader's pod, with the output that the page shows", async () => {
     expect(await tryDeletion('pod etcd-1')).toContain(DENIED);
-    await follow('docs/operating.md:break-glass', { POD: 'etcd-1' });
-    const id = 'docs/operating.md:delete-pod';
+    await follow('docs/overrides.md:break-glass', { POD: 'etcd-1' });
+    const id = 'docs/overrides.md:delete-pod';
     const [warning = ''] = readShownOutput(id).split('\n');
     expect(await checkout.show(readBlock(id, { ...NAMES, POD: 'etcd-1' }))).toContain(
       `${warning}\npod "etcd-1" deleted`,
@@ -106,7 +106,7 @@ describe('everyday tasks', () => {
     ['pvc', 'data-etcd-0', 'persistentvolumeclaims'],
   ])('break-glass on a %s that is not deleted expires, and the runbook removes it', async (kind, POD, resource) => {
     const forKind = (commands: string) => commands.replace('annotate pod', `annotate ${kind}`);
-    await checkout.paste(forKind(readBlock('docs/operating.md:break-glass', { ...NAMES, POD })));
+    await checkout.paste(forKind(readBlock('docs/overrides.md:break-glass', { ...NAMES, POD })));
     expect(await tryDeletion(`${kind} ${POD}`)).not.toContain(DENIED);
     const path = `/api/v1/namespaces/default/${resource}/${POD}`;
     expect(await readMinutesLeft(path, 'etcd-guard.io/break-glass-until')).toBe(15);
@@ -162,7 +162,7 @@ function labelTemplate(value: string | null): Promise<unknown> {
 
 describe('lifting the protection', () => {
   test('the exemption applies to the listed user and group, and to nobody else', async () => {
-    await checkout.write('exempt.yaml', readBlock('docs/lift-protection.md:exempt'));
+    await checkout.write('exempt.yaml', readBlock('docs/overrides.md:exempt'));
     await checkout.paste('kubectl patch etcdguard etcd --type=merge --patch-file=exempt.yaml');
     expect(await tryLeaderAs('--as=system:serviceaccount:operators:etcd-operator')).toContain('"etcd-0" deleted');
     expect(await tryLeaderAs('--as=kim --as-group=etcd-admins')).toContain('"etcd-0" deleted');
@@ -170,8 +170,8 @@ describe('lifting the protection', () => {
   });
 
   test("the namespace's label ends the protection, until it has its former value again", async () => {
-    expect(await follow('docs/lift-protection.md:show-label')).toContain('etcd-guard.io/protect=auto');
-    await follow('docs/lift-protection.md:disable-namespace');
+    expect(await follow('docs/overrides.md:show-label')).toContain('etcd-guard.io/protect=auto');
+    await follow('docs/overrides.md:disable-namespace');
     await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
     expect(await tryDeletion('pod/etcd-0 pvc/data-etcd-0')).not.toContain(DENIED);
     await checkout.paste('kubectl label namespace default --overwrite etcd-guard.io/protect=auto');
@@ -241,7 +241,7 @@ describe("init's manifests", () => {
       quorum: 'Enforce',
       unknown: 'AllowUntilSeen',
     });
-    expect(await follow('docs/lift-protection.md:show-label')).toContain('etcd-guard.io/protect=enabled');
+    expect(await follow('docs/overrides.md:show-label')).toContain('etcd-guard.io/protect=enabled');
   });
 });
 
@@ -257,7 +257,7 @@ describe('removing etcd', () => {
     await follow('docs/remove-etcd.md:delete-data');
     await expect.poll(() => listNames('etcdguards,pvc,statefulsets'), POLL).toBe('');
     await follow('docs/remove-etcd.md:remove-label');
-    expect(await follow('docs/lift-protection.md:show-label')).not.toContain('etcd-guard.io/protect');
+    expect(await follow('docs/overrides.md:show-label')).not.toContain('etcd-guard.io/protect');
   });
 });
 

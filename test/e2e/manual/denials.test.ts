@@ -222,11 +222,11 @@ test("break-glass deletes a member's PVC, which stays Terminating until its pod 
   const readUid = () => kubectl('get pvc data-etcd-2 --ignore-not-found -o jsonpath={.metadata.uid}');
   const uid = await readUid();
   await waitForDenial('pvc data-etcd-2', 'Reason: DataInUse');
-  await run(readBlock('docs/operating.md:break-glass', names).replace('pod POD', `pvc ${names.PVC}`));
-  await run(readBlock('docs/operating.md:delete-overridden-pvc', names));
+  await run(readBlock('docs/overrides.md:break-glass', names).replace('pod POD', `pvc ${names.PVC}`));
+  await run(readBlock('docs/overrides.md:delete-overridden-pvc', names));
   expect(await kubectl('get pvc data-etcd-2')).toContain('Terminating');
 
-  await run(readBlock('docs/operating.md:break-glass', { ...names, POD: 'etcd-2' }));
+  await run(readBlock('docs/overrides.md:break-glass', { ...names, POD: 'etcd-2' }));
   await kubectl('delete pod etcd-2 --wait=false');
   await expect.poll(readUid, POLL).not.toBe(uid);
 }, 300_000);

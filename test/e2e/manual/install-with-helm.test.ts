@@ -112,11 +112,11 @@ describe('the README and docs/installation.md, in sequence', { timeout: MINUTES_
     await expect.poll(tryDeletion, POLL).toContain('denied');
     for (const name of CLAIMS) await admin.patch(`${CLAIMS_PATH}/${name}`, { metadata: { ownerReferences } });
     await admin.delete(`${SETS_PATH}/owner`);
-    const listGuards = () => checkout.paste(readBlock('docs/uninstall.md:list-guards'));
+    const listGuards = () => checkout.paste(readBlock('docs/overrides.md:list-guards'));
     await expect.poll(listGuards, POLL).toContain('ClaimOwnerDeleted');
 
-    const keep = readBlock('docs/uninstall.md:keep-pvcs', VALUES).replace('PVC...', CLAIMS.join(' '));
-    const description = await checkout.paste(readInlineCode('docs/uninstall.md', 'kubectl describe', VALUES));
+    const keep = readBlock('docs/overrides.md:keep-pvcs', VALUES).replace('PVC...', CLAIMS.join(' '));
+    const description = await checkout.paste(readInlineCode('docs/overrides.md', 'kubectl describe', VALUES));
     const [printed = ''] = /kubectl patch pvc [^`]*/.exec(description) ?? [];
     expect(printed.split(' ').toSorted()).toEqual(keep.trim().split(' ').toSorted());
     await checkout.paste(keep);

@@ -216,8 +216,8 @@ describe('while etcd-guard is scaled to 0', () => {
   test('break-glass deletes a single pod', async () => {
     const names = { POD: 'etcd-1', NS: 'shop' };
     expect(await tryDeletion(names.NS, names.POD)).toContain(DOWN);
-    await follow('docs/operating.md:break-glass', names);
-    expect(await follow('docs/operating.md:delete-pod', names)).toContain('"etcd-1" deleted');
+    await follow('docs/overrides.md:break-glass', names);
+    expect(await follow('docs/overrides.md:delete-pod', names)).toContain('"etcd-1" deleted');
   });
 
   test('the fallback policy can be turned off', async () => {

@@ -90,7 +90,7 @@ export const forced: Scenario = {
     await replacePod('etcd-1');
     await replacePod('etcd-2');
     await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'saved.db' });
-    await page.follow('docs/operating.md:break-glass', { POD: 'etcd-0', REASON: 'new template' });
+    await page.follow('docs/overrides.md:break-glass', { POD: 'etcd-0', REASON: 'new template' });
     await replacePod('etcd-0');
     await page.follow('docs/repair.md:survivor', { POD: 'etcd-0' }, { input: 'yes\n' });
     await resumeUpdates(site);

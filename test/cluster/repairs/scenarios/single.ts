@@ -50,10 +50,10 @@ async function scaleUpByMistake({ etcd, page, terminal }: Site): Promise<void> {
   await retry('etcd-2 takes a write', () => etcd.etcdctl('etcd-2', ['put', 'kept/stray', 'yes']));
   const list = readInlineCode('docs/repair.md', 'kubectl exec NAME-0', { NAME: etcd.name, NS: etcd.namespace });
   assert.equal((await terminal.paste(list)).match(/started/g)?.length, 1);
-  await page.follow('docs/lift-protection.md:suspend');
+  await page.follow('docs/overrides.md:suspend');
   await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=1');
   await waitUntil('only etcd-0 is left', () => etcd.pods.size === 1);
-  await page.follow('docs/lift-protection.md:resume');
+  await page.follow('docs/overrides.md:resume');
   for (const claim of ['data-etcd-1', 'data-etcd-2']) {
     await etcd.breakGlass('pvc', claim);
     await etcd.kubectl('delete', 'pvc', claim);
