@@ -94,7 +94,7 @@ function listHelmRows(mode: Mode): readonly Row[] {
     ['setting a CPU limit', readBlock('docs/install/platforms.md:cpu-limit'), { 'resources.limits.cpu': '1' }],
     [
       'setting a value',
-      readBlock('docs/install/kustomize.md:set-value', { KEY: 'resources.limits.memory', VALUE: '768Mi' }),
+      readBlock('docs/installation.md:set-value', { KEY: 'resources.limits.memory', VALUE: '768Mi' }),
       { 'resources.limits.memory': '768Mi' },
     ],
     ['turning monitoring on', readBlock('docs/metrics.md:monitoring'), {}],

@@ -29,7 +29,7 @@ const read = (object: string, path: string) =>
   checkout.paste(`kubectl get ${object} -n etcd-guard -o 'jsonpath={${path}}'`);
 
 async function setValues(...assignments: readonly string[]): Promise<void> {
-  const command = readBlock('docs/install/kustomize.md:set-value', { CHART });
+  const command = readBlock('docs/installation.md:set-value', { CHART });
   await checkout.paste(command.replace('KEY=VALUE', `'${assignments.join(',')}'`));
 }
 
