@@ -19,7 +19,7 @@ on:
       - docs/overrides.md
       - docs/releases.md
       - docs/repair.md
-      - docs/replace-member.md
+      - docs/members.md
       - docs/runbooks/**
       - docs/security.md
       - docs/tutorial.md

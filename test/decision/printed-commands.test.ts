@@ -16,7 +16,7 @@ import { buildCluster } from './described-cluster.ts';
 import { parse } from './dsl.ts';
 
 const SPEC = guardSpec.parse({ selector: { matchLabels: { app: 'etcd' } } });
-const LINK = ['replace it: see docs/replace-member.md'];
+const LINK = ['replace it: see docs/members.md'];
 
 const TLS = {
   ETCD_LISTEN_CLIENT_URLS: 'https://0.0.0.0:2379',
@@ -291,7 +291,7 @@ describe('the printed command that replaces a member', () => {
 
 test.each([
   ['docs/repair.md', REPAIR_ANCHORS],
-  ['docs/replace-member.md', REPLACEMENT_ANCHORS],
+  ['docs/members.md', REPLACEMENT_ANCHORS],
 ])('%s has each section that messages name', (path, named) => {
   const page = readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
   const anchors = page

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { listPageBlocks } from '../harness/docs/blocks.ts';
 import { readPage } from '../harness/docs/pages.ts';
 
-const REPAIR_PAGES = ['docs/replace-member.md', 'docs/repair.md'];
+const REPAIR_PAGES = ['docs/members.md', 'docs/repair.md'];
 const BLOCKS = REPAIR_PAGES.flatMap(listPageBlocks)
   .filter(({ language }) => language !== 'text')
   .map(({ name, text }) => ({ name, commands: text.trimEnd() }));
@@ -19,11 +19,11 @@ test('each section that changes the StatefulSet links to what to change in the c
 });
 
 test.each([
-  ['EtcdGuardNoDisruptionAllowed', 'replace-member.md'],
+  ['EtcdGuardNoDisruptionAllowed', 'members.md'],
   ['EtcdGuardNoLeader', 'repair.md#nodes-are-lost'],
   ['EtcdGuardUnverifiable', 'repair.md#nodes-are-lost'],
   ['EtcdGuardEtcdCallsTimeOut', 'repair.md#nodes-are-lost'],
-  ['EtcdGuardDenialsStorm', 'replace-member.md'],
+  ['EtcdGuardDenialsStorm', 'members.md'],
 ])('the runbook %s leads from a lost node to %s', (alert, link) => {
   const entries = readPage(`docs/runbooks/${alert}.md`).split(/^(?: *- |\| )|\n\n/m);
   expect(entries.filter((entry) => /\bnodes?\b/i.test(entry)).join('')).toContain(`(../${link})`);

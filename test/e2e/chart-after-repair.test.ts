@@ -155,14 +155,14 @@ const POLICY_CHANGE = {
 const REPAIRS: readonly Repair[] = [
   {
     title: '"Replace a member"',
-    run: (release) => release.follow('docs/replace-member.md:prepare', 'docs/replace-member.md:resume'),
+    run: (release) => release.follow('docs/members.md:prepare', 'docs/members.md:resume'),
     ...STATE_CHANGE,
   },
   {
     title: 'the steps of explain',
     async run(release) {
       await release.paste(listExplainedCommands());
-      await release.follow('docs/replace-member.md:resume');
+      await release.follow('docs/members.md:resume');
     },
     ...STATE_CHANGE,
   },
@@ -187,7 +187,7 @@ const REPAIRS: readonly Repair[] = [
   {
     title: '"Grow back"',
     installed: { replicas: 1 },
-    run: (release) => release.follow('docs/repair.md:grow', 'docs/replace-member.md:resume'),
+    run: (release) => release.follow('docs/repair.md:grow', 'docs/members.md:resume'),
     repaired: { replicas: 3, stateVariable: 'existing' },
     withHelm3: revertsTo({ replicas: 1, stateVariable: 'new' }),
     withHelm4: failsWith(/conflict.*ETCD_INITIAL_CLUSTER_STATE/s),
@@ -198,7 +198,7 @@ const REPAIRS: readonly Repair[] = [
     async run(release) {
       await release.follow('docs/repair.md:hold');
       await release.upgrade({ stateFlag: 'existing', strategy: 'OnDelete' });
-      await release.follow('docs/repair.md:scale', 'docs/replace-member.md:resume');
+      await release.follow('docs/repair.md:scale', 'docs/members.md:resume');
       expect(await release.readValues()).toMatchObject({ stateFlag: 'existing', stateVariable: undefined });
     },
     repaired: { replicas: 3, strategy: 'RollingUpdate' },
@@ -210,7 +210,7 @@ const REPAIRS: readonly Repair[] = [
     async run(release) {
       await release.follow('docs/repair.md:hold');
       await release.paste('kubectl set env statefulset/NAME -n NS -c CONTAINER ETCD_INITIAL_CLUSTER=fewer');
-      await release.follow('docs/replace-member.md:resume');
+      await release.follow('docs/members.md:resume');
     },
     repaired: { members: 'fewer' },
     withHelm3: revertsTo({ members: 'all' }),
@@ -279,7 +279,7 @@ describe.each(HELM_MAJORS)('with Helm %i', (major) => {
 
 test('Helm 4 changes a repaired field with --force-conflicts, and needs that flag only once', async () => {
   const release = await Release.install(4);
-  await release.follow('docs/replace-member.md:prepare', 'docs/replace-member.md:resume');
+  await release.follow('docs/members.md:prepare', 'docs/members.md:resume');
   const [shown = ''] = /^Apply failed with .+/m.exec(readPage('docs/repair.md')) ?? ['no error on the page'];
   await release.upgrade({ stateVariable: 'existing' });
   await expect(release.upgrade({ stateVariable: 'new' })).rejects.toThrow(shown);
@@ -289,7 +289,7 @@ test('Helm 4 changes a repaired field with --force-conflicts, and needs that fla
 });
 
 test.each([
-  ['"Replace a member"', readBlock('docs/replace-member.md:prepare')],
+  ['"Replace a member"', readBlock('docs/members.md:prepare')],
   ['"Grow back"', readBlock('docs/repair.md:grow')],
   ['explain', listExplainedCommands()],
 ])('the commands of %s give a sidecar no variable of etcd', async (_, commands) => {

@@ -15,7 +15,7 @@ export const LOST_NODE_STEP = `${WAIT_FOR_NODE} Only if the node won't come back
 /** The step for lost nodes that have cost etcd its quorum. */
 export const LOST_QUORUM_NODES_STEP = `${WAIT_FOR_NODE} Only if the nodes won't come back, etcd has no quorum without them, and etcd runs as a StatefulSet, follow ${formatRepairLink('nodes-are-lost')}.`;
 
-/** The steps to replace a member and its data, for users without docs/replace-member.md at hand. */
+/** The steps to replace a member and its data, for users without docs/members.md at hand. */
 export const REPLACEMENT_STEPS: readonly string[] = [
   "These steps are for a StatefulSet, and delete the member's data. Continue only if the other members are healthy and have a quorum. Otherwise this member may have the last copy.",
   `If the image adds the member by itself, as Bitnami's does, follow ${formatReplacementLink('bitnamis-image')} instead. With the steps here, it could rejoin on the old volume.`,

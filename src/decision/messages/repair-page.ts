@@ -20,12 +20,12 @@ export function formatRepairLink(repair: (typeof REPAIR_ANCHORS)[number]): strin
   return `docs/repair.md#${repair}`;
 }
 
-/** The anchors of the sections of docs/replace-member.md. */
+/** The anchors of the sections of docs/members.md. */
 export const REPLACEMENT_ANCHORS = ['bitnamis-image', 'resume-rolling-updates'] as const;
 
-/** Returns a link to docs/replace-member.md, or to one of its sections. */
+/** Returns a link to docs/members.md, or to one of its sections. */
 export function formatReplacementLink(section?: (typeof REPLACEMENT_ANCHORS)[number]): string {
-  return section === undefined ? 'docs/replace-member.md' : `docs/replace-member.md#${section}`;
+  return section === undefined ? 'docs/members.md' : `docs/members.md#${section}`;
 }
 
 export const ADD_MEMBER_LINK = 'docs/operating.md#add-a-member';

@@ -744,7 +744,7 @@ describe('while members are out of reach, as on a lost node', () => {
   test('the denial of a scale-down leads to the replacement of the member', async () => {
     loseNodes('etcd-1');
     expect(await answerTo(scaleRequest(2))).toEqual(['QuorumAtRisk']);
-    expect(denial).toMatch(/wait for it\. Only if etcd-1 has lost its node .*replace-member\.md/);
+    expect(denial).toMatch(/wait for it\. Only if etcd-1 has lost its node .*members\.md/);
   });
 
   test('the denial leads to the restore if there is no quorum', async () => {

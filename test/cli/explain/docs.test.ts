@@ -36,7 +36,7 @@ function formatBullets(steps: readonly string[]): string {
 function addLinks(text: string): string {
   return text
     .replaceAll(/docs\/(([\w-]+\.md)[#\w-]*)/g, '[$2]($1)')
-    .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](replace-member.md)')
+    .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](members.md)')
     .replaceAll(
       /see ([A-Z]\w+)/g,
       (_, reason: string) => `see ${linkTo(reason, reason in DENIALS ? 'refused.md' : 'reasons.md')}`,
@@ -154,9 +154,9 @@ test('docs/auto-protect.md lists the reasons why an etcd cluster is not protecte
   expect(await readPart('auto-protect.md', /(?<=-->\n\n).+/, made)).toBe(made);
 });
 
-test('docs/replace-member.md replaces a member by the same commands, in the same order', async () => {
+test('docs/members.md replaces a member by the same commands, in the same order', async () => {
   const commands = /handoff|member remove|patch statefulset|set env|delete pvc|delete pod|member add/g;
-  const [block = ''] = /```sh node.+?```sh add\n[^`]+/s.exec(await read('replace-member.md')) ?? [];
+  const [block = ''] = /```sh node.+?```sh add\n[^`]+/s.exec(await read('members.md')) ?? [];
   // The block `hold` is a variant of the one before it.
   const found = block
     .replace(/```sh hold.+?```/s, '')
@@ -167,9 +167,9 @@ test('docs/replace-member.md replaces a member by the same commands, in the same
 });
 
 test.each([
-  ['POD has to wait', 'replace-member.md'],
-  ["… MEMBER doesn't answer", 'replace-member.md'],
-  ['… MEMBER has no pod', 'replace-member.md'],
+  ['POD has to wait', 'members.md'],
+  ["… MEMBER doesn't answer", 'members.md'],
+  ['… MEMBER has no pod', 'members.md'],
   ['etcd cluster NAME has no leader', 'repair.md#nodes-are-lost'],
   ['… Its node NODE is not Ready', 'repair.md#nodes-are-lost'],
   ["etcd-guard can't reach etcd cluster NAME", 'repair.md#nodes-are-lost'],
@@ -180,7 +180,7 @@ test.each([
 
 // Kubernetes deletes the pods of a deleted Node by itself, and the StatefulSet may not have recreated them yet.
 test('the steps that replace a member tolerate a pod that is already gone', async () => {
-  const sections = (await read('replace-member.md')).match(/```sh node.+?\n##/gs) ?? [];
+  const sections = (await read('members.md')).match(/```sh node.+?\n##/gs) ?? [];
   expect(sections).toHaveLength(2);
   for (const steps of [...sections, REPLACEMENT_STEPS.join('\n')]) {
     const deletions = steps.match(/kubectl delete pod [^`&\n]+/g);

@@ -46,7 +46,7 @@ exec ${quote(join(checkout, 'scripts/restore.sh'))} "$namespace" "$name" "$@"`;
   addToPath('etcd-guard', script);
 }
 
-/** Somebody who follows docs/repair.md or docs/replace-member.md. */
+/** Somebody who follows docs/repair.md or docs/members.md. */
 export class Page {
   readonly #etcd: RepairedEtcd;
   readonly #terminal: Terminal;
@@ -99,7 +99,7 @@ export class Page {
   /** Runs the command that etcd-guard prints when it denies the deletion of the pod's PVC. */
   async pasteReplacement(pod: string): Promise<void> {
     const advice = /^Next: to replace the member and its volume.*:\n(.+)/m;
-    const [, command = ''] = await this.watch('docs/replace-member.md:refusal', { PVC: `data-${pod}` }, advice);
+    const [, command = ''] = await this.watch('docs/members.md:refusal', { PVC: `data-${pod}` }, advice);
     // etcd changes its member list only once all members have been connected for five seconds.
     await pause(5_000);
     await this.#terminal.paste(command);

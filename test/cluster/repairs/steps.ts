@@ -20,8 +20,8 @@ export async function transferLeadership(etcd: RepairedEtcd, pod: string): Promi
 
 /** Takes steps 3 and 4 of "Replace the member and its volume". Returns the words for step 5. */
 export async function removeMember({ page }: Site, pod: string, via = VIA): Promise<Readonly<Record<string, string>>> {
-  const { id, peerUrl } = findMemberRow(await page.repeat('docs/replace-member.md:list', { VIA: via }), pod);
-  await page.repeat('docs/replace-member.md:remove', { VIA: via, ID: id });
+  const { id, peerUrl } = findMemberRow(await page.repeat('docs/members.md:list', { VIA: via }), pod);
+  await page.repeat('docs/members.md:remove', { VIA: via, ID: id });
   return { VIA: via, POD: pod, PVC: `data-${pod}`, URL: peerUrl };
 }
 
@@ -39,8 +39,8 @@ export async function addMember(etcd: RepairedEtcd, page: Page, pod: string, sch
 
 export async function resumeUpdates({ etcd, page }: Site): Promise<void> {
   await awaitGuarded(etcd);
-  await page.watch('docs/replace-member.md:status', {}, / (\d)\/\1 /);
-  await page.follow('docs/replace-member.md:resume');
+  await page.watch('docs/members.md:status', {}, / (\d)\/\1 /);
+  await page.follow('docs/members.md:resume');
   await checkKeys(etcd, ['first']);
 }
 

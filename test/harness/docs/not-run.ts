@@ -62,7 +62,7 @@ export const VARIANTS_NOT_RUN: readonly (readonly [page: string, words: string, 
     "It needs Prometheus's official build: Debian's has no discovery for Kubernetes.",
   ],
   ['docs/refused.md', 'updateStrategy Recreate', 'It needs Kubernetes 1.37. The tests download only 1.20 and 1.34.'],
-  ['docs/replace-member.md', 'adds its member by itself', "It needs Bitnami's image, which is on an outside host."],
+  ['docs/members.md', 'adds its member by itself', "It needs Bitnami's image, which is on an outside host."],
   [
     'docs/restore.md',
     'NetworkPolicy',

@@ -108,15 +108,15 @@ async function replaceSlowly(stage: Stage, member: string): Promise<void> {
   });
   const words = { POD: member, PVC: `data-${member}`, VIA: 'etcd-2' };
   await keepingQuorum(stage, async () => {
-    await terminal.follow('docs/replace-member.md:node', words);
-    await terminal.follow('docs/replace-member.md:prepare');
-    const { id, status, peerUrl } = findMemberRow(await terminal.follow('docs/replace-member.md:list', words), member);
+    await terminal.follow('docs/members.md:node', words);
+    await terminal.follow('docs/members.md:prepare');
+    const { id, status, peerUrl } = findMemberRow(await terminal.follow('docs/members.md:list', words), member);
     assert.equal(status, 'started');
-    await terminal.follow('docs/replace-member.md:remove', { ...words, ID: id });
-    await terminal.follow('docs/replace-member.md:add', { ...words, URL: peerUrl });
+    await terminal.follow('docs/members.md:remove', { ...words, ID: id });
+    await terminal.follow('docs/members.md:add', { ...words, URL: peerUrl });
     await awaitHealthyVoters(stage, MEMBERS.length);
     assert.deepEqual(listContainers(), containers, 'a healthy member has restarted');
-    await terminal.follow('docs/replace-member.md:resume');
+    await terminal.follow('docs/members.md:resume');
   });
 }
 
@@ -140,9 +140,9 @@ async function replaceLostMember(stage: Stage): Promise<void> {
   const [node = ''] = await loseNodes(stage, ['etcd-1'], 'kill');
   await nodes.scheduleOnlyOn(nodes.all);
   const listing = await terminal.follow('docs/repair.md:show');
-  assert.match(listing, /replace-member\.md/);
+  assert.match(listing, /members\.md/);
   assert.deepEqual(findPrintedBlocks(listing), [], 'the listing prints commands although etcd has a quorum');
-  await terminal.follow('docs/replace-member.md:backup', { VIA: 'etcd-0', FILE: 'backup.db' });
+  await terminal.follow('docs/members.md:backup', { VIA: 'etcd-0', FILE: 'backup.db' });
   assert.deepEqual(terminal.listFiles(), ['backup.db']);
   await replaceSlowly(stage, 'etcd-1');
 
@@ -218,7 +218,7 @@ async function restoreToOneMember(stage: Stage, survivor: string): Promise<void>
   await terminal.follow('docs/repair.md:grow');
   await terminal.follow('docs/repair.md:regrow');
   await awaitHealthyVoters(stage, MEMBERS.length);
-  await terminal.follow('docs/replace-member.md:resume');
+  await terminal.follow('docs/members.md:resume');
 }
 
 export const REPAIRS: readonly Scenario[] = [

@@ -28,19 +28,19 @@ async function replaceLeader(site: Site): Promise<void> {
   const oldUid = await readClaimUid();
   await transferLeadership(etcd, 'etcd-2');
   writeFileSync(join(terminal.directory, 'old.txt'), `${OLD_PASSWORD}\n`);
-  page.addOptions('etcdctl', readBlock('docs/replace-member.md:tls'));
-  page.addOptions('etcdctl', readBlock('docs/replace-member.md:login', { SECRET: 'etcd-login', KEY }));
+  page.addOptions('etcdctl', readBlock('docs/members.md:tls'));
+  page.addOptions('etcdctl', readBlock('docs/members.md:login', { SECRET: 'etcd-login', KEY }));
   page.addOptions('etcd-guard restore NAME -n NS', '--password-file old.txt');
 
-  await page.watch('docs/replace-member.md:quorum', { VIA }, /is healthy/);
-  assert.match(await page.follow('docs/replace-member.md:show'), /^etcd-0 +\d+ +100 /m);
-  await page.follow('docs/replace-member.md:backup', { VIA, FILE: 'backup.db' });
+  await page.watch('docs/members.md:quorum', { VIA }, /is healthy/);
+  assert.match(await page.follow('docs/members.md:show'), /^etcd-0 +\d+ +100 /m);
+  await page.follow('docs/members.md:backup', { VIA, FILE: 'backup.db' });
   assert.ok(terminal.listFiles().includes('backup.db'));
-  await page.follow('docs/replace-member.md:prepare');
-  await page.follow('docs/replace-member.md:handoff', { POD: 'etcd-2' });
+  await page.follow('docs/members.md:prepare');
+  await page.follow('docs/members.md:handoff', { POD: 'etcd-2' });
   const leader = await etcd.readField(VIA, ['endpoint', 'status'], 'Leader');
   assert.notEqual(leader, await etcd.readStatus('etcd-2', 'MemberID'));
-  await page.repeat('docs/replace-member.md:add', await removeMember({ ...site, page }, 'etcd-2'));
+  await page.repeat('docs/members.md:add', await removeMember({ ...site, page }, 'etcd-2'));
   await resumeUpdates(site);
   assert.notEqual(await readClaimUid(), oldUid);
 }

@@ -22,8 +22,8 @@ async function replaceLeader(site: Site): Promise<void> {
 async function removeMemberWithoutPod({ etcd, page }: Site): Promise<void> {
   const add = ['member', 'add', 'etcd-3', `--peer-urls=${etcd.getPeerUrl('etcd-3')}`];
   await retry('etcd-3 is added', () => etcd.etcdctl(VIA, add));
-  const { id } = findMemberRow(await page.follow('docs/replace-member.md:list', { VIA }), 'etcd-3');
-  await page.repeat('docs/replace-member.md:remove', { VIA, ID: id });
+  const { id } = findMemberRow(await page.follow('docs/members.md:list', { VIA }), 'etcd-3');
+  await page.repeat('docs/members.md:remove', { VIA, ID: id });
 }
 
 /** Omits the block `prepare`, because `replaceLeader` has already changed the pod template. */
@@ -33,9 +33,9 @@ async function clearCorruptAlarm({ etcd, page }: Site): Promise<void> {
   await page.watch('docs/repair.md:alarms', { VIA }, /CORRUPT/);
   await page.watch('docs/repair.md:quorum', { POD: VIA }, /Active Alarm/);
   await page.follow('docs/repair.md:hashes', { VIA });
-  await page.repeat('docs/replace-member.md:remove', { VIA, ID: id });
+  await page.repeat('docs/members.md:remove', { VIA, ID: id });
   await page.repeat('docs/repair.md:disarm', { VIA });
-  await page.repeat('docs/replace-member.md:add', {
+  await page.repeat('docs/members.md:add', {
     VIA,
     POD: 'etcd-2',
     PVC: 'data-etcd-2',
@@ -93,7 +93,7 @@ async function correctLearner({ etcd, page }: Site): Promise<void> {
   await page.repeat('docs/repair.md:learner', { VIA, POD: 'etcd-3', URL: etcd.getPeerUrl('etcd-3') });
   const table = await list();
   assert.match(table, /etcd-3\.etcd.* true/);
-  await page.follow('docs/replace-member.md:prepare');
+  await page.follow('docs/members.md:prepare');
   await etcd.setInitialCluster([...etcd.members, 'etcd-3']);
   await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=4');
   await page.repeat('docs/repair.md:promote', { VIA, ID: findMemberRow(table, 'etcd-3').id });
@@ -119,7 +119,7 @@ export const missing: Scenario = {
     await page.follow('docs/repair.md:recreate', words);
     await checkKeys(etcd, ['first']);
     await correctLearner(site);
-    await page.follow('docs/replace-member.md:resume');
+    await page.follow('docs/members.md:resume');
     // The final check expects the leader among the first three members.
     await transferLeadership(etcd, 'etcd-0');
   },

@@ -236,7 +236,7 @@ export const shrink: Scenario = {
     await etcd.patchGuard({ members: { voters: 3 } });
     await follow(site, 'docs/operating.md:hold');
     await etcd.kubectl('set', 'env', 'statefulset/etcd', `ETCD_INITIAL_CLUSTER=${members}`);
-    await follow(site, 'docs/replace-member.md:resume');
+    await follow(site, 'docs/members.md:resume');
     await etcd.awaitHealthyVoters(3);
     await checkKeys(etcd, ['first']);
 

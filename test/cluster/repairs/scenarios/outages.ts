@@ -131,7 +131,7 @@ export const volumes: Scenario = {
       'etcd-0',
       '--yes',
     ]);
-    assert.match(lost, /replace-member\.md/);
+    assert.match(lost, /members\.md/);
 
     // Somebody replaces the volume without removing the member.
     await etcd.breakGlass('pvc', 'data-etcd-2');
@@ -145,6 +145,6 @@ export const volumes: Scenario = {
 
     await restore.expect(UNCHANGED, /the answer was not yes/, ['--from', 'etcd-0', '--force'], { answer: 'no' });
     await page.follow('docs/repair.md:stray', { VIA: 'etcd-0' }, { input: 'yes\n' });
-    await page.follow('docs/replace-member.md:resume');
+    await page.follow('docs/members.md:resume');
   },
 };

@@ -99,9 +99,9 @@ export const replaced: Scenario = {
     await writeKeys(etcd, 'since');
     await settle(etcd);
 
-    await page.follow('docs/replace-member.md:prepare');
-    await page.repeat('docs/replace-member.md:remove', { VIA: 'etcd-0', ID: await etcd.readMemberId('etcd-2') });
-    await page.repeat('docs/replace-member.md:add', {
+    await page.follow('docs/members.md:prepare');
+    await page.repeat('docs/members.md:remove', { VIA: 'etcd-0', ID: await etcd.readMemberId('etcd-2') });
+    await page.repeat('docs/members.md:add', {
       VIA: 'etcd-0',
       POD: 'etcd-2',
       PVC: 'data-etcd-2',

@@ -50,16 +50,16 @@ export const unhooked: Scenario = {
     await holdUpdates(site, await restore.expectRefusal(/preStop/, forceFrom('etcd-0')));
     const patch = [{ op: 'remove', path: '/spec/template/spec/containers/0/lifecycle' }];
     await etcd.kubectl('patch', 'statefulset', 'etcd', '--type=json', '-p', JSON.stringify(patch));
-    await page.follow('docs/replace-member.md:prepare');
+    await page.follow('docs/members.md:prepare');
     for (const pod of etcd.members) {
       const via = pod === 'etcd-0' ? 'etcd-1' : 'etcd-0';
       await transferLeadership(etcd, via);
-      await page.repeat('docs/replace-member.md:add', await removeMember(site, pod, via));
+      await page.repeat('docs/members.md:add', await removeMember(site, pod, via));
       await awaitKeys(etcd, pod, 'first');
       await awaitGuarded(etcd);
     }
     await restore.expect(DONE, /Restored/, forceFrom('etcd-0'));
-    await page.follow('docs/replace-member.md:resume');
+    await page.follow('docs/members.md:resume');
   },
 };
 
@@ -121,7 +121,7 @@ export const recovery: Scenario = {
       await awaitGuarded(etcd);
     }
     await restore.expect(DONE, /Restored/, forceFrom('etcd-0'));
-    await page.follow('docs/replace-member.md:resume');
+    await page.follow('docs/members.md:resume');
   },
 };
 
