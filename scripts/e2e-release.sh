@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds a release as .github/workflows/release.yml does, and uses it on a whole cluster from an otherwise empty
-# directory. It runs the commands of docs/releases.md: upgrade from the latest release, rollback, installation, restore
+# directory. It runs the commands of docs/dev/releasing.md: upgrade from the latest release, rollback, installation, restore
 # and uninstall.
 #
 #   scripts/e2e-release.sh --context NAME
@@ -71,12 +71,12 @@ install_plugin() {
 
 # --- checks ---
 
-# follow BLOCK [CHART]: runs a block of docs/releases.md, with a file in place of the chart's address.
+# follow BLOCK [CHART]: runs a block of docs/dev/releasing.md, with a file in place of the chart's address.
 follow() {
   local block
-  block="$(sed -n "/^\`\`\`sh $1\$/,/^\`\`\`\$/{/^\`\`\`/!p;}" "$root/docs/releases.md" |
-    sed "s|oci://[^ ]*|${2:-charts/etcd-guard-$version.tgz}|" | grep .)" || story_fail "docs/releases.md has no block $1"
-  bash -exc "$block" >/dev/null || story_fail "the block $1 of docs/releases.md failed"
+  block="$(sed -n "/^\`\`\`sh $1\$/,/^\`\`\`\$/{/^\`\`\`/!p;}" "$root/docs/dev/releasing.md" |
+    sed "s|oci://[^ ]*|${2:-charts/etcd-guard-$version.tgz}|" | grep .)" || story_fail "docs/dev/releasing.md has no block $1"
+  bash -exc "$block" >/dev/null || story_fail "the block $1 of docs/dev/releasing.md failed"
 }
 
 # prints TEXT ARGUMENT...: whether kubectl prints that text. Its output is left in story_progress.

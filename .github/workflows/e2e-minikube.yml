@@ -17,7 +17,7 @@ on:
       - docs/observability.md
       - docs/operating.md
       - docs/overrides.md
-      - docs/releases.md
+      - docs/dev/releasing.md
       - docs/repair.md
       - docs/members.md
       - docs/runbooks/**

@@ -1,4 +1,4 @@
-# A tag v1.2.3 becomes an image, a chart, a GitHub release and an npm package; docs/releases.md has them all.
+# A tag v1.2.3 becomes an image, a chart, a GitHub release and an npm package; docs/dev/releasing.md has them all.
 # No job has more rights than it needs, and the one that may write to the repository runs nothing of npm's.
 name: Release
 
@@ -238,7 +238,7 @@ jobs:
             printf '```\nhelm install etcd-guard oci://%s/charts/etcd-guard --version %s -n etcd-guard --create-namespace --wait --set autoProtect.enabled=true --set autoProtect.failurePolicy=FailForEtcd --set autoProtect.deletionProtection=true\n```\n\n' \
               "${IMAGE%@*}" "$VERSION"
             printf 'or, to protect each etcd by hand:\n\n```\nkubectl apply -f %s/releases/download/%s/install.yaml\n```\n\n' "$home" "$GITHUB_REF_NAME"
-            printf 'Image: `%s`. [How to check who built it](%s/blob/%s/docs/releases.md#checking-a-release)\n' \
+            printf 'Image: `%s`. [How to check who built it](%s/blob/%s/docs/dev/releasing.md#checking-a-release)\n' \
               "$IMAGE" "$home" "$GITHUB_REF_NAME"
           } >notes.md
           case "$VERSION" in *-*) kind=--prerelease ;; *) kind=--latest ;; esac

@@ -1,11 +1,13 @@
 import { execa } from 'execa';
-import { readdirSync } from 'node:fs';
+import { globSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { listPageBlocks, readBlock } from '../harness/docs/blocks.ts';
+import { readInlineCode } from '../harness/docs/inline-code.ts';
 import { readOffSwitch } from '../harness/docs/off-switch.ts';
 import { readPage } from '../harness/docs/pages.ts';
 import { listKustomizations, readOwnObjects, ROOT } from './manifests.ts';
+
+const PAGES = globSync('docs/**/*.md', { cwd: ROOT });
 
 describe('the off switch', () => {
   test("names every webhook and policy except those of deletion protection and of etcd-guard's own permissions", () => {
@@ -39,44 +41,43 @@ describe('the off switch', () => {
   });
 });
 
-describe('the uninstall', () => {
-  test('looks for deleted owners before the protection ends', () => {
-    const names = listPageBlocks('docs/uninstall.md').flatMap(({ name }) => name || []);
-    expect(names).toEqual(['list-guards', 'keep-pvcs', 'uninstall']);
+describe('the end of deletion protection', () => {
+  test.each([
+    ['docs/uninstall.md', 'uninstall'],
+    ['docs/dev/releasing.md', 'uninstall'],
+    ['docs/upgrading.md', 'helm-rollback'],
+    ['docs/audit-mode.md', 'audit'],
+    ['docs/audit-mode.md', 'kustomize-audit'],
+  ])('in %s, the block %s follows a link to the steps that stop pending deletions', (page, name) => {
+    const [before = ''] = readPage(page).split(`\`\`\`sh ${name}\n`);
+    expect(before.split(/^#+ /m).at(-1)).toContain('overrides.md#stop-pending-deletions)');
   });
 
-  test('keeps PVCs with the same commands as a rollback and a recovery', () => {
-    const patch = readBlock('docs/uninstall.md:keep-pvcs');
-    expect(readBlock('docs/upgrading.md:list-guards')).toBe(readBlock('docs/uninstall.md:list-guards'));
-    expect(readBlock('docs/upgrading.md:keep-pvcs')).toBe(patch);
-    expect(readBlock('docs/deletion-protection.md:remove-owners')).toBe(patch);
-  });
-
-  test('removes the policy that fails closed before the CRD', async () => {
+  test('the uninstall removes the policy that fails closed before the CRD', async () => {
     const { stdout } = await execa(join(ROOT, 'scripts/uninstall.sh'), ['--dry-run']);
     expect(stdout).toMatch(/policy [^\n]*deletion-protection-or-missing-crd.*delete crd etcdguards/s);
   });
 });
 
 test("each command that installs the chart sets the README's values", () => {
-  const pages = readdirSync(join(ROOT, 'docs')).flatMap((name) => (name.endsWith('.md') ? [`docs/${name}`] : []));
-  const commands = ['README.md', 'deploy/chart/README.md', '.github/workflows/release.yml', ...pages].flatMap(
+  const commands = ['README.md', 'deploy/chart/README.md', '.github/workflows/release.yml', ...PAGES].flatMap(
     (file) => readPage(file).match(/helm (?:install|upgrade --install) etcd-guard .*--create-namespace.*/g) ?? [],
   );
   const values = /^helm install .*/m.exec(readPage('README.md'))?.[0].match(/--set \S+/g) ?? [];
   expect(values).toHaveLength(3);
-  expect(commands.filter((command) => !values.every((value) => command.includes(value)))).toEqual([]);
+  // Kubernetes before 1.30 has no auto-protect.
+  const forOldKubernetes = readInlineCode('docs/install/platforms.md', 'helm install etcd-guard');
+  const others = commands.filter((command) => !values.every((value) => command.includes(value)));
+  expect(others).toEqual([expect.stringContaining(forOldKubernetes)]);
 });
 
 test("only the pages that build from a checkout run Helm on the checkout's chart", () => {
-  const pages = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' }).filter(
-    (name) => name.endsWith('.md') && /helm .* deploy\/chart/.test(readPage(`docs/${name}`)),
-  );
+  const pages = PAGES.filter((page) => /helm .* deploy\/chart/.test(readPage(page)));
   expect(pages.toSorted()).toEqual([
-    'install/platforms.md',
-    'installation.md',
-    'metrics.md',
-    'tutorial.md',
-    'upgrading.md',
+    'docs/install/platforms.md',
+    'docs/installation.md',
+    'docs/metrics.md',
+    'docs/tutorial.md',
+    'docs/upgrading.md',
   ]);
 });

@@ -6,7 +6,9 @@ import { readPage } from '../harness/docs/pages.ts';
 import { NOT_RUN, VARIANTS_NOT_RUN } from '../harness/docs/not-run.ts';
 import { ROOT } from './manifests.ts';
 
-const PAGES = globSync(['README.md', 'docs/**/*.md', 'deploy/**/*.md'], { cwd: ROOT, exclude: ['docs/dev'] }).sort();
+const MANUAL = globSync(['README.md', 'docs/**/*.md', 'deploy/**/*.md'], { cwd: ROOT, exclude: ['docs/dev'] });
+/** The page on releases joins the manual with the first release. */
+const PAGES = [...MANUAL, 'docs/dev/releasing.md'].sort();
 /** Only these suites start programs. A unit test that reads a block does not run it. */
 const RUNNING_TESTS = globSync('test/{cluster,e2e,integration,harness}/**/*.ts', {
   cwd: ROOT,

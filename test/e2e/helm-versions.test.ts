@@ -13,7 +13,7 @@ const MINUTES_MS = 400_000;
 const REGISTRY = 'registry.example.com';
 const [RELEASED_IMAGE, CURRENT_IMAGE] = ['released', packageJson.version].map((tag) => `${REGISTRY}/etcd-guard:${tag}`);
 /** A second replica would only make each rollout longer. */
-const INSTALL = `${readBlock('README.md:install', { REGISTRY }).trim()} --set replicaCount=1`;
+const INSTALL = `${readBlock('docs/installation.md:install', { REGISTRY }).trim()} --set replicaCount=1`;
 const UPGRADE = `tag=${packageJson.version}\n${readBlock('docs/upgrading.md:helm-upgrade').trim()}`;
 const ROLLBACK = readBlock('docs/upgrading.md:helm-rollback', { REVISION: '1' }).trim();
 const LINUX = { 'kubernetes.io/os': 'linux' };

@@ -392,7 +392,7 @@ describe('an installation', () => {
           REGISTRY: 'example.com',
         });
         expect(await checkout.paste(install)).toContain('protects no etcd');
-        await checkout.paste(readBlock('docs/install/platforms.md:apply-guard', { NS: 'default' }));
+        await checkout.paste(readBlock('docs/installation.md:apply-guard', { NS: 'default' }));
         await etcd.isWatched();
         const guards = await cluster.api.kubectl('get', 'etcdguards', '-n', 'default', '-o', 'name');
         expect(guards.stdout).toBe('etcdguard.etcd-guard.io/etcd');

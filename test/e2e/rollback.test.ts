@@ -39,7 +39,7 @@ function tryDelete(namespace: string, pod: string): Promise<string> {
 }
 
 testNightly(
-  'a rollback to the release before auto-protect, and the next upgrade, do what docs/upgrading.md says',
+  'a rollback to the release before auto-protect, and the next upgrade, do what CHANGELOG.md says',
   async () => {
     await upgraded.runEtcd(AUTO);
     await upgraded.runEtcd(ENABLED, PROTECTED);

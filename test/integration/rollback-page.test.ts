@@ -27,14 +27,12 @@ const VERSIONS = {
 
 /** Returns the versions of a paragraph that begins like "Back to 0.7.1 or 0.7.0". */
 function listVersions(paragraph: string): readonly string[] {
-  const versions = /^\*\*Back to (.+?)\*\*/.exec(paragraph)?.[1]?.split(/, | or /) ?? [];
-  // The paragraph for all earlier versions only links to theirs.
-  return versions.includes('earlier') ? [] : versions;
+  return /^\*\*Back to (.+?)\*\*/.exec(paragraph)?.[1]?.split(/, | or /) ?? [];
 }
 
 /** Returns the paragraph that says what a rollback to this revision loses. */
 function readParagraph(revision: keyof typeof VERSIONS): string {
-  const paragraphs = ['docs/upgrading.md', 'CHANGELOG.md'].flatMap((page) => readPage(page).split('\n\n'));
+  const paragraphs = readPage('CHANGELOG.md').split('\n\n');
   const found = paragraphs.find((text) => listVersions(text).includes(VERSIONS[revision]));
   assert.ok(found, `no paragraph begins with "Back to ${VERSIONS[revision]}"`);
   return found.replaceAll('\n', ' ');

@@ -25,9 +25,9 @@ const VALUES = {
   PASSWORD,
   POD: 'etcd-0',
   REGISTRY,
-  SECRET: 'registry',
   USER: 'alice',
 };
+const INSTALLATION = 'docs/installation.md';
 const CLAIMS = ['data-etcd-0', 'data-etcd-1', 'data-etcd-2'];
 const SETS_PATH = '/apis/apps/v1/namespaces/default/statefulsets';
 const CLAIMS_PATH = '/api/v1/namespaces/default/persistentvolumeclaims';
@@ -61,9 +61,9 @@ async function waitForHealth(): Promise<void> {
 
 describe('the README and docs/installation.md, in sequence', { timeout: MINUTES_MS }, () => {
   test('install with a pull secret, for nodes of one architecture', async () => {
-    await checkout.paste(readBlock('README.md:pull-secret', VALUES));
+    await checkout.paste(readBlock('docs/installation.md:pull-secret', VALUES));
     const flags = ["--set 'imagePullSecrets", "--set 'nodeSelector"];
-    await checkout.paste(addFlags(readBlock('README.md:install', VALUES), 'README.md', ...flags));
+    await checkout.paste(addFlags(readBlock('docs/installation.md:install', VALUES), INSTALLATION, ...flags));
     expect(await cluster.readPodSpec()).toMatchObject({
       image: IMAGE,
       imagePullSecrets: [{ name: 'registry' }],
@@ -134,8 +134,8 @@ describe('docs/audit-mode.md, in sequence', { timeout: MINUTES_MS }, () => {
   const PAGE = 'docs/audit-mode.md';
 
   test('start the trial', async () => {
-    const flags = ['--set image.repository', '--set autoProtect.secrets', "--set 'imagePullSecrets"];
-    await checkout.paste(addFlags(readBlock('docs/audit-mode.md:install', VALUES), PAGE, ...flags));
+    const install = addFlags(readBlock('docs/audit-mode.md:install', VALUES), PAGE, '--set image.repository');
+    await checkout.paste(addFlags(install, INSTALLATION, '--set autoProtect.secrets', "--set 'imagePullSecrets"));
     expect(await cluster.readPodSpec()).toMatchObject({ image: IMAGE, imagePullSecrets: [{ name: 'registry' }] });
     await expect.poll(readStatus, POLL).toContain('default/etcd: The trial has recorded');
     await cluster.waitForProtection('reported');
@@ -156,10 +156,10 @@ describe('docs/audit-mode.md, in sequence', { timeout: MINUTES_MS }, () => {
   test('switch back, and end the trial without enforcing', async () => {
     await checkout.paste(readBlock('docs/audit-mode.md:audit', VALUES));
     await cluster.waitForProtection('reported');
-    const getValues = readInlineCode(PAGE, 'helm get values', { REVISION: '2' });
+    expect(await checkout.paste(readInlineCode(INSTALLATION, 'helm get values'))).toContain('mode: audit');
+    const getValues = readInlineCode('docs/upgrading.md', 'helm get values', { REVISION: '2' });
     expect(await checkout.paste(getValues)).toContain('mode: enforce');
-    await checkout.paste(readInlineCode(PAGE, 'helm uninstall'));
-    await checkout.paste(readInlineCode(PAGE, 'scripts/uninstall.sh'));
+    await checkout.paste(readBlock('docs/uninstall.md:uninstall'));
     await cluster.waitForProtection('none');
     expect(await checkout.paste('kubectl get namespaces,crds -o name')).not.toContain('etcd-guard');
   });
@@ -172,7 +172,7 @@ describe('other ways to install the chart', { timeout: MINUTES_MS }, () => {
     // The harness has the image already.
     const withoutDocker = 'docker() { :; }; kind() { :; }\n';
     const install = readBlock('README.md:install-on-kind');
-    await checkout.paste(withoutDocker + addFlags(install, 'README.md', '--set autoProtect.deletionProtection'));
+    await checkout.paste(withoutDocker + addFlags(install, INSTALLATION, '--set autoProtect.deletionProtection'));
     await cluster.waitForProtection('denied');
     const settings = await readSettings(admin);
     expect(install).toContain(`kind load docker-image ${String(settings['image'])}\n`);
@@ -181,7 +181,7 @@ describe('other ways to install the chart', { timeout: MINUTES_MS }, () => {
 
   test('the values of docs/gitops.md, rendered without a cluster as by Argo CD, are the recommended ones', async () => {
     await checkout.write('values.yaml', readBlock('docs/gitops.md:values', VALUES));
-    await checkout.paste(readBlock('README.md:install', VALUES));
+    await checkout.paste(readBlock('docs/installation.md:install', VALUES));
     const etcdOnly = readInlineCode('docs/gitops.md', 'webhook.etcdOnly');
     const render = `helm template etcd-guard deploy/chart -n etcd-guard -f values.yaml --set ${etcdOnly}`;
     const capabilities = '--kube-version 1.34.0 --api-versions etcd-guard.io/v1alpha1';
@@ -192,7 +192,12 @@ describe('other ways to install the chart', { timeout: MINUTES_MS }, () => {
   test('the settings of docs/install/platforms.md for one node, Fargate and AKS', async () => {
     const PAGE = 'docs/install/platforms.md';
     const values = ['replicaCount', 'webhook.port=10260'].map((start) => `--set ${readInlineCode(PAGE, start)}`);
-    const install = addFlags(readBlock('README.md:install', VALUES), PAGE, '--set-string', "--set 'nodeSelector");
+    const install = addFlags(
+      readBlock('docs/installation.md:install', VALUES),
+      PAGE,
+      '--set-string',
+      "--set 'nodeSelector",
+    );
     await checkout.paste(`${install} ${values.join(' ')}`);
     await cluster.waitForProtection('denied');
     expect(await readSettings(admin)).toMatchObject({ replicas: 1, 'args.--listen': ':10260' });
@@ -205,7 +210,7 @@ describe('other ways to install the chart', { timeout: MINUTES_MS }, () => {
     await checkout.paste('kubectl create namespace etcd-guard');
     await checkout.paste('kubectl label namespace etcd-guard pod-security.kubernetes.io/enforce=baseline');
     await checkout.paste(readInlineCode('docs/install/platforms.md', 'kubectl label namespace'));
-    await checkout.paste(`${readBlock('README.md:install', VALUES).trim()} --set hostNetwork.enabled=true`);
+    await checkout.paste(`${readBlock('docs/installation.md:install', VALUES).trim()} --set hostNetwork.enabled=true`);
     await cluster.waitForProtection('denied');
     expect(await cluster.readPodSpec()).toMatchObject({ hostNetwork: true });
   });

@@ -53,7 +53,7 @@ async function expectRunning(image: string, protection: Protection): Promise<voi
 const readNodeSelector = async () => (await cluster.readPodSpec())['nodeSelector'];
 const protect = (checkout: Checkout) => checkout.paste(readBlock('docs/installation.md:apply-guard', { NS }));
 
-/** Edits the component as docs/installation.md says for a registry without a password. */
+/** Edits the component as docs/install/kustomize.md says for a registry without a password. */
 function setRegistry(checkout: Checkout): Promise<void> {
   return checkout.edit(`${PRIVATE_REGISTRY}/kustomization.yaml`, (text) =>
     text.replace(/newName: \S+\/etcd-guard/, `newName: ${REGISTRY}/etcd-guard`).replace(/^patches:[^]*/m, ''),
@@ -107,7 +107,7 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     await current.edit(`${PRIVATE_REGISTRY}/kustomization.yaml`, (text) =>
       text.replace(`newTag: ${packageJson.version}`, `newTag: ${NEW_TAG}`),
     );
-    await current.paste(readBlock('docs/upgrading.md:apply-in-trial', values));
+    await current.paste(readBlock('docs/audit-mode.md:kustomize-audit', values));
     await expectRunning(`${REGISTRY}/etcd-guard:${NEW_TAG}`, 'reported');
     expect(await readNodeSelector()).toEqual({ 'kubernetes.io/os': 'linux' });
 
@@ -128,14 +128,14 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
 
     const values = { BASE: 'deploy', DIRECTORY: 'local' };
     await current.paste(`tag=${NEW_TAG}\n${readBlock('docs/upgrading.md:write-kustomization', values)}`);
-    await current.paste(readBlock('docs/upgrading.md:apply-in-trial', values));
+    await current.paste(readBlock('docs/audit-mode.md:kustomize-audit', values));
     await expectRunning(`etcd-guard:${NEW_TAG}`, 'reported');
     await current.paste(readBlock('docs/audit-mode.md:kustomize-enforce', values));
     await expectRunning(`etcd-guard:${NEW_TAG}`, 'denied');
     await current.paste(readBlock('docs/audit-mode.md:kustomize-audit', values));
     await expectRunning(`etcd-guard:${NEW_TAG}`, 'reported');
 
-    await old.paste(readBlock('docs/upgrading.md:apply-in-trial', { DIRECTORY: 'deploy' }));
+    await old.paste(readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'deploy' }));
     await expectRunning(`etcd-guard:${RELEASED_TAG}`, 'reported');
     const replicaSets = await old.paste(readInlineCode('docs/upgrading.md', 'kubectl -n etcd-guard get replicasets'));
     expect(replicaSets).toContain(`etcd-guard:${NEW_TAG}`);

@@ -1,4 +1,4 @@
-// Runs the commands of docs/releases.md on a release that is built here. Local files stand for its addresses.
+// Runs the commands of docs/dev/releasing.md on a release that is built here. Local files stand for its addresses.
 import { execa } from 'execa';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
@@ -48,10 +48,10 @@ function listObjects(): Promise<string> {
 }
 
 test('Helm installs, upgrades and uninstalls the release', MINUTES, async () => {
-  await checkout.paste(useDownloads(readBlock('docs/releases.md:install')));
+  await checkout.paste(useDownloads(readBlock('docs/dev/releasing.md:install')));
   expect(await readContainer('image')).toBe(IMAGE);
 
-  const upgrade = useDownloads(readBlock('docs/releases.md:upgrade'));
+  const upgrade = useDownloads(readBlock('docs/dev/releasing.md:upgrade'));
   await checkout.paste(`${upgrade.trim()} --set image.tag=own`);
   await checkout.paste(upgrade);
   expect(await readContainer('image')).toBe('registry.example.com/etcd-guard:own');
@@ -62,12 +62,12 @@ test('Helm installs, upgrades and uninstalls the release', MINUTES, async () => 
   expect(await readContainer('image')).toBe(IMAGE);
   expect(await readContainer('args')).toContain('--auto-protect-deletion-protection');
 
-  await checkout.paste(readBlock('docs/releases.md:uninstall'));
+  await checkout.paste(readBlock('docs/dev/releasing.md:uninstall'));
   expect(await listObjects()).not.toContain('etcd-guard');
 });
 
 test("kubectl installs the release's manifest and its deletion protection", MINUTES, async () => {
-  const apply = useDownloads(readBlock('docs/releases.md:manifest'));
+  const apply = useDownloads(readBlock('docs/dev/releasing.md:manifest'));
   await checkout.paste(apply);
   expect(await readContainer('image')).toBe(IMAGE);
   await checkout.paste(apply.replace('install.yaml', 'deletion-protection.yaml'));

@@ -12,20 +12,21 @@ const NEEDS_TERRAFORM = "It needs Terraform's providers, which are on an outside
 /** The blocks of the manual that no test can run, each with the reason. */
 export const NOT_RUN: Readonly<Record<BlockId, string>> = {
   'README.md:try': 'It downloads programs from outside hosts, and runs these tests. .ci/run runs both scripts itself.',
-  'README.md:push-image': NEEDS_REGISTRY,
+  'README.md:minikube-demo': NEEDS_DOCKER,
   'docs/installation.md:push-image': NEEDS_REGISTRY,
   'docs/upgrading.md:push-image': NEEDS_REGISTRY,
   'docs/gitops.md:reconcile': NEEDS_FLUX,
   'docs/gitops.md:pause-argo': NEEDS_ARGO,
-  'docs/releases.md:krew': 'It needs krew, and a release that is published on GitHub.',
-  'docs/releases.md:verify': 'It needs Sigstore, and a release that is signed and published.',
+  'docs/dev/releasing.md:build': NEEDS_REGISTRY,
+  'docs/dev/releasing.md:krew': 'It needs krew, and a release that is published on GitHub.',
+  'docs/dev/releasing.md:verify': 'It needs Sigstore, and a release that is signed and published.',
   'docs/tutorial.md:kind': NEEDS_DOCKER,
   'docs/tutorial.md:minikube': NEEDS_DOCKER,
 };
 
 /** The variants that a page describes in words and that no test can run: the page, words from it, and the reason. */
 export const VARIANTS_NOT_RUN: readonly (readonly [page: string, words: string, reason: string])[] = [
-  ['README.md', 'scripts/minikube-demo.sh', NEEDS_DOCKER],
+  ['README.md', '--kind', NEEDS_DOCKER],
   ['README.md', 'docker save', NEEDS_DOCKER],
   ['deploy/etcd/README.md', 'deploy/overlays/etcd/private-registry', NEEDS_REGISTRY],
   ['deploy/etcd/README.md', 'components/tls/certificates.yaml', NEEDS_CERT_MANAGER],

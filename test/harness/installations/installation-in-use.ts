@@ -91,7 +91,7 @@ export class InstallationInUse {
   }
 
   async #installChart(): Promise<void> {
-    const install = readBlock('README.md:install');
+    const install = readBlock('docs/installation.md:install');
     const values = `imagePullSecrets[0].name=registry,autoProtect.secrets=true,mode=${this.#start.mode}`;
     await this.paste(`${install.trim()} --set '${values}'`);
   }
