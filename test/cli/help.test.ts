@@ -1,9 +1,9 @@
 import { execa } from 'execa';
-import { readFile, stat, writeFile } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { formatHelp } from '../../src/cli/help.ts';
-import { COMMANDS, type Option } from '../../src/cli/options.ts';
+import { COMMANDS } from '../../src/cli/options.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 
 describe.each([...COMMANDS])('help of %s', (name, { options }) => {
@@ -68,29 +68,4 @@ test('the last example of completion writes an executable for kubectl', async ({
   const file = join(home.path, '.local/bin/kubectl_complete-etcd_guard');
   expect(await readFile(file, 'utf8')).toBe('#!/bin/sh\nexec kubectl etcd-guard __complete "$@"\n');
   expect((await stat(file)).mode & 0o100).toBe(0o100);
-});
-
-const DOCS = new URL('../../docs/command-line.md', import.meta.url);
-
-function row(option: Option): string {
-  const cells = [
-    `\`${option.flags.replace(', ', '`, `').replace('|', '\\|')}\``,
-    option.default === undefined ? '' : `\`${option.default}\``,
-    option.repeatable === true ? `${option.description} (repeatable)` : option.description,
-  ];
-  return `| ${cells.join(' | ')} |`.replace('|  |', '| |');
-}
-
-test.each(['restore', 'serve'] as const)('docs/command-line.md has the options of %s', async (name) => {
-  const options = COMMANDS.get(name)?.options.filter(({ isForConnection }) => isForConnection !== true) ?? [];
-  const table = ['| flag | default | meaning |', '|---|---|---|', ...options.map(row), ''].join('\n');
-  const firstTable = new RegExp(String.raw`(?<=\n## ${name}\n[^|]+)(\|.*\n)+`);
-  if (process.env['UPDATE_DOCS']) {
-    const page = await readFile(DOCS, 'utf8');
-    await writeFile(
-      DOCS,
-      page.replace(firstTable, () => table),
-    );
-  }
-  expect(firstTable.exec(await readFile(DOCS, 'utf8'))?.[0]).toBe(table);
 });

@@ -19,14 +19,14 @@ test('each section that changes the StatefulSet links to what to change in the c
 });
 
 test.each([
-  ['EtcdGuardNoDisruptionAllowed', 'members.md'],
-  ['EtcdGuardNoLeader', 'repair.md#nodes-are-lost'],
-  ['EtcdGuardUnverifiable', 'repair.md#nodes-are-lost'],
-  ['EtcdGuardEtcdCallsTimeOut', 'repair.md#nodes-are-lost'],
-  ['EtcdGuardDenialsStorm', 'members.md'],
-])('the runbook %s leads from a lost node to %s', (alert, link) => {
+  'EtcdGuardNoDisruptionAllowed',
+  'EtcdGuardNoLeader',
+  'EtcdGuardUnverifiable',
+  'EtcdGuardEtcdCallsTimeOut',
+  'EtcdGuardDenialsStorm',
+])('the runbook %s leads from a lost node to the start of the repairs', (alert) => {
   const entries = readPage(`docs/runbooks/${alert}.md`).split(/^(?: *- |\| )|\n\n/m);
-  expect(entries.filter((entry) => /\bnodes?\b/i.test(entry)).join('')).toContain(`(../${link})`);
+  expect(entries.filter((entry) => /\bnodes?\b/i.test(entry)).join('')).toContain('(../repair.md)');
 });
 
 test('the blocks are plain commands, and override the protection of a PVC only once its volume is retained', () => {

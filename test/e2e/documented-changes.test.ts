@@ -90,7 +90,6 @@ function listHelmRows(mode: Mode): readonly Row[] {
       { image: `${REGISTRY}/etcd-guard:${packageJson.version}` },
     ],
     ...listModeRows(mode, HELM_SWITCHES),
-    ['setting the value for deletion protection', readBlock('docs/deletion-protection.md:chart-value'), {}],
     ['setting a CPU limit', readBlock('docs/install/platforms.md:cpu-limit'), { 'resources.limits.cpu': '1' }],
     [
       'setting a value',

@@ -2,12 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { createMemberRunner } from '../harness/workloads/etcd-pods.ts';
-import { deleteReview } from '../harness/guard/guard-process.ts';
 import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
 import type { KubeObject } from '../harness/kubernetes/kube-client.ts';
 import { ImagePullError } from '../harness/kubernetes/kubelet.ts';
 import type { ManagedProcess } from '../harness/processes/managed-process.ts';
-import { readBlock } from '../harness/docs/blocks.ts';
 import { RunbookShell } from '../harness/docs/runbook-shell.ts';
 import { hasMaxUnavailable } from '../harness/kubernetes/server-abilities.ts';
 import { headlessService, StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
@@ -182,24 +180,4 @@ test('advises deleting a pod that lacks its image if the rollout of a working on
   }
   await kv.waitForRollout();
   expect((await kv.listPods()).map(getImage)).toEqual(['etcd:fixed', 'etcd:fixed', 'etcd:fixed']);
-});
-
-test('shows the denials of all replicas with the command from docs/metrics.md', async () => {
-  const command = readBlock('docs/metrics.md:denials');
-  const { name } = await db.etcd.waitForLeader();
-  const { metadata } = await cluster.api.admin.get(`/api/v1/namespaces/default/pods/${name}`);
-  // Each replica denies once. The API server would send all reviews to the same one.
-  const review = deleteReview(name, { metadata });
-  for (const replica of cluster.replicas) expect(await replica.review(review)).toMatchObject({ allowed: false });
-  // The replicas run in no pods. Their addresses stand for pod names, and exec runs on this machine.
-  const addresses = cluster.replicas.map(({ url }) => new URL(url).host);
-  const kubectl = `kubectl() { if [ "$1" = get ]; then echo ${addresses.join(' ')}; else "$NODE" "$7" "\${8/127.0.0.1:8080/$4}"; fi; }`;
-  const lines = (await run(`${kubectl}\n${command}`)).split('\n');
-  const samples = await Promise.all(cluster.replicas.map((replica) => replica.readSamples('etcdguard_denials_total')));
-  const counts = samples.flatMap((series) => Object.values(series)).filter((count) => count > 0);
-  expect(lines.map((line) => Number(line.split(' ').at(-1)))).toEqual(counts);
-  const ofLeader = lines.filter(
-    (line) => /denials_total\{.*reason="LeaderProtected"/.test(line) && line.includes('"db"'),
-  );
-  expect(ofLeader.map((line) => line.split(' ')[0])).toEqual(addresses);
 });

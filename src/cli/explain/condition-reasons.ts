@@ -11,7 +11,7 @@ import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, SEE_REPLACEMENT_STEPS } from '.
 const NOT_IN_FORCE = 'not enforcing yet: deletions are allowed without a check until a quorum is seen';
 
 const ROLLOUT_HELD = 'a rollout or a scale-down is blocked';
-const RETRY_STEP = `Make the controller retry at once, instead of in up to 17 minutes: \`${formatRetryCommand({ namespace: 'NS', name: 'POD' })}\`.`;
+export const RETRY_STEP = `Make the controller retry at once, instead of in up to 17 minutes: \`${formatRetryCommand({ namespace: 'NS', name: 'POD' })}\`.`;
 
 /** Explains a rollout that is held up by a denial with this reason. */
 function explainHeldRollout(reason: DenialReason, cause: string): Explanations[string] {

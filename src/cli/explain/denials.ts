@@ -217,7 +217,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'If you deleted etcd by mistake, apply its manifests again. It restarts with the data on its PVCs.',
       'If you mean to delete the data: `kubectl patch etcdguard NAME -n NS --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\'`, then retry. Turn deletion protection on again if you keep this cluster.',
       'If Argo CD or Flux manages the EtcdGuard, set deletionProtection: false in Git instead. Let that commit sync, and delete etcd in a later commit.',
-      "If `kubectl patch` is Forbidden, you need the ClusterRole etcd-guard-edit, which a namespace's admin does not have (docs/deletion-protection.md#delete-an-etcd-with-its-data).",
+      "If `kubectl patch` is Forbidden, you need the ClusterRole etcd-guard-edit, which a namespace's admin does not have (docs/security.md#roles-for-people).",
     ],
   ],
   Locked: [

@@ -10,10 +10,7 @@ export interface Completable {
   readonly completes?: 'files' | 'pods' | 'guards' | 'etcds' | 'reasons';
 }
 
-/**
- * A command-line option. Parsing, --help, completion and docs/command-line.md are generated from
- * it.
- */
+/** A command-line option. Parsing, --help and completion are generated from it. */
 export interface Option extends Completable {
   /** For example `-o, --output FORMAT`. A boolean flag names no value. */
   readonly flags: string;

@@ -1,15 +1,15 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { renderTable } from '../../../scripts/monitoring/tables.ts';
-import { AUTO_PROTECT_REASONS } from '../../../src/cli/explain/auto-protect.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { DENIALS } from '../../../src/cli/explain/denials.ts';
-import { REPLACEMENT_STEPS, SEE_REPLACEMENT_STEPS } from '../../../src/cli/explain/replacement.ts';
 import {
-  READINESS_GATE_REASONS,
-  LOCK_CONDITION_REASONS,
-  FAILURE_REASONS,
-} from '../../../src/cli/explain/condition-reasons.ts';
+  LOST_NODE_STEP,
+  LOST_QUORUM_NODES_STEP,
+  REPLACEMENT_STEPS,
+  SEE_REPLACEMENT_STEPS,
+} from '../../../src/cli/explain/replacement.ts';
+import { FAILURE_REASONS, RETRY_STEP } from '../../../src/cli/explain/condition-reasons.ts';
 
 const DOCS = new URL('../../../docs/', import.meta.url);
 
@@ -33,9 +33,20 @@ function formatBullets(steps: readonly string[]): string {
   return steps.map((step) => `- ${addLinks(step)}`).join('\n');
 }
 
+const LOST_NODE_LINK = "If a member's node is down, see [Repair etcd](repair.md).";
+const BREAK_GLASS_COMMAND = /`kubectl annotate (pod|pvc) [^`]+break-glass=[^`]+`, then retry .+/g;
+
+/** `explain` spells out the procedures. A page links to their homes instead. */
 function addLinks(text: string): string {
   return text
-    .replaceAll(/docs\/(([\w-]+\.md)[#\w-]*)/g, '[$2]($1)')
+    .replaceAll(RETRY_STEP, '[Make the controller retry](operating.md#a-rollout-is-held-up).')
+    .replaceAll(LOST_NODE_STEP, LOST_NODE_LINK)
+    .replaceAll(LOST_QUORUM_NODES_STEP, LOST_NODE_LINK)
+    .replaceAll(
+      BREAK_GLASS_COMMAND,
+      (_, kind) => `use [break-glass](overrides.md#break-glass) on the ${kind === 'pvc' ? 'PVC' : 'pod'}.`,
+    )
+    .replaceAll(/docs\/((?:[\w-]+\/)*([\w-]+\.md)[#\w-]*)/g, '[$2]($1)')
     .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](members.md)')
     .replaceAll(
       /see ([A-Z]\w+)/g,
@@ -47,88 +58,85 @@ function linkTo(reason: string, page: string): string {
   return `[${reason}](${page}#${reason.toLowerCase()})`;
 }
 
-const TROUBLE_LINKS = Object.keys(FAILURE_REASONS).map((reason) => linkTo(reason, ''));
-
 const INTRODUCTION = `# Reasons
 
 <!-- Made from src/cli/explain by UPDATE_DOCS=1 npx vitest run --project unit test/cli/explain -->
 
 etcd-guard gives a one-word reason in its admission responses, Events, conditions, metrics and logs. Search this page for
-that word to see what it means and what to do about it. \`etcd-guard explain REASON\` prints the full explanation.
-
-In the commands, replace words in capitals, such as NS and POD, with your own names.
-
-| seen in | reasons |
-|---|---|
-| REASON of \`kubectl get etcdguards\`, the most severe first | ${TROUBLE_LINKS.join(', ')} |
-| auto-protect's Events and alert | [${Object.keys(AUTO_PROTECT_REASONS).join(', ')}](auto-protect.md#an-etcd-cluster-is-not-protected) |`;
+that word to see what it means. \`etcd-guard explain REASON\` prints the full explanation and the next steps.`;
 
 type Explanation = (typeof EXPLANATIONS)[number];
 
-/** Other rows have only the first sentence of the meaning. For these, the rest is a limit or explains the next step. */
+/** Other rows have only the first sentence of the meaning. For these, the rest is a limit or a further cause. */
 const EXPLAINED_IN_FULL = new Set([
   'CertificatesNotChecked',
   'DataNotPersistent',
   'ExemptCaller',
+  'GuardRemoved',
   'NoEtcdInName',
+  'NoStatefulSet',
   'NotAsked',
   'NotInForceNotAsked',
+  'NotReplaced',
   'UnverifiableAllowed',
   'VotersLost',
-  'WouldDeny',
 ]);
-
-const REASONS_ON_PAGE = EXPLAINED_REASONS.filter((reason) => !(reason in AUTO_PROTECT_REASONS));
 
 function listExplanations(reason: string): readonly Explanation[] {
   return EXPLANATIONS.filter((one) => one.reason === reason);
 }
 
-/** A reason that several sources use appears once, under the first of them. */
-function getSource(reason: string): string {
-  return listExplanations(reason)[0]?.source ?? 'answers and Events';
+/** Only these rows have next steps, because each of them is a problem that somebody has to solve. */
+function isInReasonColumn({ reason, source }: Explanation): boolean {
+  return source === 'status of an EtcdGuard' && reason in FAILURE_REASONS;
 }
 
-/** Names the source only if it is not the one that the section's heading names. */
-function formatOutcome({ reason, outcome }: Explanation): string {
-  return outcome.replace(` (${getSource(reason)})`, '');
+function getTitle({ source = 'answers and Events' }: Explanation): string {
+  return source === 'auto-protect' ? 'From auto-protect' : `In the ${source}`;
 }
+
+const COLUMN_ROWS = Object.keys(FAILURE_REASONS).flatMap(listExplanations).filter(isInReasonColumn);
+const OTHER_ROWS = EXPLANATIONS.filter((explanation) => !isInReasonColumn(explanation));
 
 /** A row has no heading, so a reason's first row gets the anchor that links expect. */
 function formatFirstCell(explanation: Explanation): string {
-  const { reason } = explanation;
-  return listExplanations(reason)[0] === explanation ? `<a id="${reason.toLowerCase()}"></a>${reason}` : reason;
+  const { reason, denialKinds } = explanation;
+  const first = [...COLUMN_ROWS, ...OTHER_ROWS].find((row) => row.reason === reason);
+  const anchor = first === explanation ? `<a id="${reason.toLowerCase()}"></a>` : '';
+  return anchor + (denialKinds.length > 0 ? linkTo(reason, 'refused.md') : reason);
 }
 
 function formatRow(explanation: Explanation): readonly string[] {
-  const { reason, meaning, denialKinds, next } = explanation;
+  const { reason, source, outcome, meaning, next } = explanation;
   const [firstSentence = ''] = meaning.split(/(?<=\.) /);
   const cells = [
     formatFirstCell(explanation),
-    formatOutcome(explanation),
-    EXPLAINED_IN_FULL.has(reason) ? meaning : firstSentence,
-    denialKinds.length > 0 ? `See ${linkTo(reason, 'refused.md')}.` : addLinks(next.join('<br>')),
+    outcome.replace(` (${source})`, ''),
+    addLinks(EXPLAINED_IN_FULL.has(reason) ? meaning : firstSentence),
+    ...(isInReasonColumn(explanation) ? [addLinks(next.join('<br>'))] : []),
   ];
   return cells.map((cell) => cell.replaceAll('|', String.raw`\|`));
 }
 
-function formatSource(source: string): readonly string[] {
-  const explanations = REASONS_ON_PAGE.filter((reason) => getSource(reason) === source).flatMap(listExplanations);
-  return [
-    `## In the ${source}`,
-    renderTable(['reason', 'result', 'meaning', 'next step'], explanations.map(formatRow)),
-  ];
-}
-
 test('docs/reasons.md says what explain says, or links to it', async () => {
-  const parts = [...new Set(REASONS_ON_PAGE.map(getSource))].flatMap(formatSource);
-  const made = `${[INTRODUCTION, ...parts].join('\n\n')}\n`;
+  const columns = ['reason', 'result', 'meaning'];
+  const parts = [
+    INTRODUCTION,
+    '## In the REASON column',
+    '`kubectl get etcdguards` shows the first of these reasons that applies. In the commands, replace words in capitals,\nsuch as NS and POD, with your own names.',
+    renderTable([...columns, 'next step'], COLUMN_ROWS.map(formatRow)),
+    ...[...new Set(OTHER_ROWS.map(getTitle))].flatMap((title) => [
+      `## ${title}`,
+      renderTable(columns, OTHER_ROWS.filter((row) => getTitle(row) === title).map(formatRow)),
+    ]),
+  ];
+  const made = `${parts.join('\n\n')}\n`;
   expect(await readPart('reasons.md', /.*/s, made)).toBe(made);
 });
 
 test('docs/reasons.md has exactly one anchor for each reason', async () => {
   const anchors = (await read('reasons.md')).toLowerCase().match(/(?<=<a id=")\w+/g) ?? [];
-  expect(anchors.toSorted()).toEqual(REASONS_ON_PAGE.map((reason) => reason.toLowerCase()).toSorted());
+  expect(anchors.toSorted()).toEqual(EXPLAINED_REASONS.map((reason) => reason.toLowerCase()).toSorted());
 });
 
 test('docs/refused.md says what explain says about each refusal', async () => {
@@ -147,13 +155,6 @@ test('docs/refused.md says what explain says about each refusal', async () => {
   expect(await readPart('refused.md', /(?<=-->\n\n).*(?=\n\n## While)/s, made)).toBe(made);
 });
 
-test('docs/auto-protect.md lists the reasons why an etcd cluster is not protected', async () => {
-  const made = EXPLANATIONS.filter(({ outcome }) => outcome === 'not protected (auto-protect)')
-    .map(({ reason }) => `\`${reason}\``)
-    .join(', ');
-  expect(await readPart('auto-protect.md', /(?<=-->\n\n).+/, made)).toBe(made);
-});
-
 test('docs/members.md replaces a member by the same commands, in the same order', async () => {
   const commands = /handoff|member remove|patch statefulset|set env|delete pvc|delete pod|member add/g;
   const [block = ''] = /```sh node.+?```sh add\n[^`]+/s.exec(await read('members.md')) ?? [];
@@ -167,15 +168,15 @@ test('docs/members.md replaces a member by the same commands, in the same order'
 });
 
 test.each([
-  ['POD has to wait', 'members.md'],
-  ["… MEMBER doesn't answer", 'members.md'],
-  ['… MEMBER has no pod', 'members.md'],
-  ['etcd cluster NAME has no leader', 'repair.md#nodes-are-lost'],
-  ['… Its node NODE is not Ready', 'repair.md#nodes-are-lost'],
-  ["etcd-guard can't reach etcd cluster NAME", 'repair.md#nodes-are-lost'],
-])('docs/refused.md leads from "%s", which a lost node causes, to %s', async (heading, link) => {
+  'POD has to wait',
+  "… MEMBER doesn't answer",
+  '… MEMBER has no pod',
+  'etcd cluster NAME has no leader',
+  '… Its node NODE is not Ready',
+  "etcd-guard can't reach etcd cluster NAME",
+])('docs/refused.md leads from "%s", which a lost node causes, to the repairs', async (heading) => {
   const section = (await read('refused.md')).split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`));
-  expect(section).toContain(`(${link})`);
+  expect(section).toContain(LOST_NODE_LINK);
 });
 
 // Kubernetes deletes the pods of a deleted Node by itself, and the StatefulSet may not have recreated them yet.
@@ -186,12 +187,4 @@ test('the steps that replace a member tolerate a pod that is already gone', asyn
     const deletions = steps.match(/kubectl delete pod [^`&\n]+/g);
     expect.soft(deletions?.filter((command) => !command.includes('--ignore-not-found'))).toEqual([]);
   }
-});
-
-test.each([
-  ['locks.md', LOCK_CONDITION_REASONS],
-  ['injection.md', READINESS_GATE_REASONS],
-])('docs/%s links to each reason of its conditions, and to no other', async (page, states) => {
-  const links = (await read(page)).match(/\w+(?=\]\(reasons\.md#)/g);
-  expect(new Set(links)).toEqual(new Set(Object.keys(states)));
 });

@@ -1,5 +1,6 @@
 // Follows the manual's tasks for an etcd cluster that auto-protect covers. Each test starts where the one above it ends.
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
+import { EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { readBlock, readShownOutput, fillIn, type BlockId } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
 import { listRunbookCommands } from '../../harness/docs/runbook-commands.ts';
@@ -69,6 +70,13 @@ async function readMinutesLeft(path: string, annotation: string): Promise<number
   return Math.ceil((Date.parse(metadata.annotations?.[annotation] ?? '') - Date.now()) / 60_000);
 }
 
+/** Returns the first command in the next steps of `etcd-guard explain` that begins with `start`. */
+function readExplainedCommand(start: string, values: Readonly<Record<string, string>>): string {
+  const command = EXPLANATIONS.flatMap(({ next }) => next.join('').split('`')).find((text) => text.startsWith(start));
+  if (command === undefined) throw new Error(`explain prints no command that begins with ${start}`);
+  return fillIn(command, values);
+}
+
 describe('everyday tasks', () => {
   test('the list of protected PVCs is the one that the page shows', async () => {
     const id = 'docs/deletion-protection.md:list-protected';
@@ -79,7 +87,12 @@ describe('everyday tasks', () => {
     await checkout.paste('kubectl create rolebinding admin --clusterrole=admin --user=kim');
     const patch = () => checkout.show(`kubectl patch etcdguard etcd --as=kim --type=merge -p '{}'`);
     await expect.poll(patch, POLL).toContain('cannot patch');
-    await follow('docs/deletion-protection.md:grant-edit', { USER: 'kim' });
+    const user = readInlineCode('docs/security.md', '--user', { USER: 'kim' });
+    await checkout.paste(
+      readBlock('docs/security.md:roles')
+        .replace('-n etcd ', '')
+        .replace(/--group=\S+/, user),
+    );
     await expect.poll(patch, POLL).toContain('patched');
   });
 
@@ -121,21 +134,20 @@ describe('everyday tasks', () => {
   test.each([
     ['pod', 'etcd-0'],
     ['pvc', 'data-etcd-0'],
-  ])('the override of docs/refused.md works on a %s whose earlier override has expired', async (kind, name) => {
+  ])('the override that explain prints works on a %s whose earlier override has expired', async (kind, name) => {
     const expired = 'etcd-guard.io/break-glass=earlier etcd-guard.io/break-glass-until=2020-01-01T00:00:00Z';
     await checkout.paste(`kubectl annotate ${kind} ${name} ${expired}`);
     expect(await tryDeletion(`${kind} ${name}`)).toContain(DENIED);
     const names = { ...NAMES, POD: name, PVC: name };
     await checkout.paste(
-      readInlineCode('docs/refused.md', `kubectl annotate ${kind} ${kind.toUpperCase()} -n NS --overwrite`, names),
+      readExplainedCommand(
+        `kubectl annotate ${kind} ${kind.toUpperCase()} -n NS --overwrite etcd-guard.io/break-glass=`,
+        names,
+      ),
     );
     expect(await tryDeletion(`${kind} ${name}`)).toContain(`"${name}" deleted`);
 
-    const remove = readInlineCode(
-      'docs/reasons.md',
-      'kubectl annotate pod POD -n NS etcd-guard.io/break-glass-',
-      names,
-    );
+    const remove = readExplainedCommand('kubectl annotate pod POD -n NS etcd-guard.io/break-glass-', names);
     await checkout.paste(remove.replace('annotate pod', `annotate ${kind}`));
     expect(await tryDeletion(`${kind} ${name}`)).toContain(DENIED);
   });
@@ -196,7 +208,7 @@ describe('lifting the protection', () => {
 
 describe('stopping etcd', () => {
   test('needs no suspension with the policy that auto-protect writes', async () => {
-    expect(await follow('docs/remove-etcd.md:read-policy')).toBe('Allow');
+    expect((await cluster.api.admin.get(GUARD)).spec).toMatchObject({ policy: { shutdown: 'Allow' } });
     const shown = await checkout.show(readBlock('docs/remove-etcd.md:scale-to-zero', NAMES));
     expect(shown).toContain('(policy.shutdown: Allow): etcd stops.');
     await expect.poll(() => listNames('pods'), POLL).toBe('');
@@ -215,7 +227,7 @@ describe('stopping etcd', () => {
 
     await db.apply();
     await expect.poll(listGuards, POLL).toContain('ClaimOwnerDeleted');
-    await follow('docs/deletion-protection.md:remove-owners');
+    await checkout.paste(readBlock('docs/overrides.md:keep-pvcs', NAMES).replace('PVC...', CLAIMS));
     await expect.poll(listGuards, POLL).not.toContain('ClaimOwnerDeleted');
     await waitUntilProtected();
     expect(await readClaims('uid')).toBe(uids);

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { parseVolumeRecords } from '../../../src/kubernetes/guards/volume-records.ts';
-import { fillIn, readBlock, readShownOutput } from '../../harness/docs/blocks.ts';
+import { fillIn, readBlock } from '../../harness/docs/blocks.ts';
 import { readPage } from '../../harness/docs/pages.ts';
 import { RunbookShell } from '../../harness/docs/runbook-shell.ts';
 import { addMember, readMemberList } from '../../harness/etcd/member-list.ts';
@@ -258,15 +258,7 @@ test('the other commands of docs/refused.md do what the page says', async () => 
   await waitForGuard({ spec: { policy: { quorum: 'Enforce' } } });
   const readUid = (pod: string) => kubectl(`get pod ${pod} -o jsonpath={.metadata.uid}`);
   const leader = String((await readGuard()).status?.['leader']);
-  const follower = leader === 'etcd-1' ? 'etcd-2' : 'etcd-1';
-  const [leaderUid, followerUid] = [await readUid(leader), await readUid(follower)];
-
-  const output = await run(readBlock('docs/refused.md:dry-run', { POD: follower, NS: 'refused' }));
-  const [shown = ''] = readShownOutput('docs/refused.md:dry-run').split('\n');
-  // Older versions of kubectl don't name the namespace.
-  const line = shown.replace('etcd-1', follower);
-  expect([line.replace('default', 'refused'), line.replace(' from default namespace', '')]).toContain(output);
-  expect(await readUid(follower)).toBe(followerUid);
+  const leaderUid = await readUid(leader);
 
   expect(await tryDelete(`pod ${leader}`)).toContain('Reason: LeaderProtected');
   await run(readBlock('docs/refused.md:handoff-and-delete', { POD: leader, NS: 'refused' }));

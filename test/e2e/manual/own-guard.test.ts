@@ -124,7 +124,6 @@ describe('an EtcdGuard from the kubectl plugin', () => {
 
 describe('the etcd cluster', () => {
   test('stops only once its EtcdGuard is suspended', async () => {
-    expect(await follow('docs/remove-etcd.md:read-policy')).toBe('');
     const id = 'docs/remove-etcd.md:scale-to-zero';
     await expect(follow(id)).rejects.toThrow('denied the request');
     await follow('docs/remove-etcd.md:suspend');

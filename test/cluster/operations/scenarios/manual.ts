@@ -32,7 +32,7 @@ async function setValue(assignment: string): Promise<void> {
   await run('helm', [...upgrade, '--set', assignment]);
 }
 
-/** `port` is the metrics port, which the pages tell the reader to change for host-network. */
+/** `port` is the metrics port, which docs/guard-down.md tells the reader to change for host-network. */
 async function observe(stage: Stage, port = '8080'): Promise<void> {
   const terminal = new Terminal();
   await expectLeaderKept(stage);
@@ -40,8 +40,6 @@ async function observe(stage: Stage, port = '8080'): Promise<void> {
   assert.ok(replica, 'etcd-guard has no replica');
   const askReadiness = readBlock('docs/guard-down.md:ask-readiness', { POD: getName(replica) });
   assert.equal((await terminal.paste(askReadiness.replace('8080', port))).trim(), 'ok');
-  const denials = await terminal.paste(readBlock('docs/metrics.md:denials').replace('8080', port));
-  assert.match(denials, /^pod\/etcd-guard-\S+ etcdguard_denials_total\{.*reason="LeaderProtected".*\} [1-9]/m);
 
   const forward = terminal.start(['bash', '-c', readBlock('docs/observability.md:port-forward')]);
   await waitUntil('kubectl forwards the port', () => forward.hasEnded || forward.output.includes('Forwarding from'));
@@ -54,8 +52,7 @@ async function observe(stage: Stage, port = '8080'): Promise<void> {
 }
 
 async function observeOnHostNetwork(stage: Stage): Promise<void> {
-  const port = readInlineCode('docs/metrics.md', '10080');
-  assert.equal(readInlineCode('docs/guard-down.md', '10080'), port);
+  const port = readInlineCode('docs/guard-down.md', '10080');
   // Each replica needs a node of its own.
   await setValue('hostNetwork.enabled=true,replicaCount=1');
   await waitUntil('the old replicas are gone', () =>
@@ -162,7 +159,7 @@ async function harden(stage: Stage): Promise<void> {
 export const MANUAL: readonly Scenario[] = [
   {
     name: 'observing',
-    purpose: "the manual's commands show the denials and the status page",
+    purpose: "the manual's commands show a replica's readiness and the status page",
     installation: AUTO_PROTECT,
     needsPolicies: true,
     run: observe,
@@ -185,7 +182,7 @@ export const MANUAL: readonly Scenario[] = [
   },
   {
     name: 'host-network',
-    purpose: "on the host's network, the manual's commands show the denials and the status page",
+    purpose: "on the host's network, the manual's commands show a replica's readiness and the status page",
     installation: AUTO_PROTECT,
     changesInstallation: true,
     needsPolicies: true,
