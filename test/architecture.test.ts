@@ -9,6 +9,7 @@ const LAYERS = [
   'main.ts',
   'addons',
   'restore',
+  'repair',
   'serve',
   'cli',
   'status',

@@ -6,8 +6,8 @@ import { delimiter } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { REPLACEMENT_STEPS } from '../../src/cli/explain/replacement.ts';
-import { Kubectl } from '../../src/restore/io/kubectl.ts';
-import { LOCK_ANNOTATION } from '../../src/restore/plan/record.ts';
+import { RestoreKubectl } from '../../src/restore/io/kubectl.ts';
+import { LOCK_ANNOTATION } from '../../src/repair/lock.ts';
 import { formatRecovery } from '../../src/restore/plan/recovery-steps.ts';
 import { findPrintedBlocks } from '../cluster/driver/terminal.ts';
 import { fillIn, readBlock, type BlockId } from '../harness/docs/blocks.ts';
@@ -258,12 +258,12 @@ describe.each(HELM_MAJORS)('with Helm %i', (major) => {
     const release = await Release.install(major);
     const command = [requireBinary('kubectl', api.binaries), `--kubeconfig=${api.kubeconfig}`];
     const context = { name: '', server: api.server, namespace: release.namespace };
-    const kubectl = new Kubectl(
-      [...command, `--cache-dir=${home.path}`],
+    const kubectl = new RestoreKubectl({
+      command: [...command, `--cache-dir=${home.path}`],
       context,
-      'etcd',
-      new AbortController().signal,
-    );
+      statefulSet: 'etcd',
+      signal: new AbortController().signal,
+    });
     const listManagers = async () =>
       (await release.read()).metadata?.managedFields?.flatMap(({ manager, subresource }) =>
         subresource ? [] : manager,

@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, inject, onTestFinished, test } from 'vitest';
-import { readContext } from '../../src/restore/io/context.ts';
+import { readContext } from '../../src/repair/io/context.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { runProgram } from '../harness/guard/command-line.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { endProcessTree } from '../../src/kubernetes/api/process-tree.ts';
-import { runProcess } from '../../src/restore/io/process.ts';
+import { runProcess } from '../../src/repair/io/process.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
 import { requirePlatform } from '../harness/programs/platform.ts';
@@ -129,7 +129,7 @@ test('a plugin that ignores SIGTERM is killed', async () => {
 
 test('a call that still runs when the program exits is ended with its plugin', async () => {
   const program = `import { existsSync } from 'node:fs';
-    import { runProcess } from './src/restore/io/process.ts';
+    import { runProcess } from './src/repair/io/process.ts';
     const [started, ...command] = process.argv.slice(1);
     runProcess(command, { input: '', read: async () => '', signal: new AbortController().signal });
     setInterval(() => existsSync(started) && process.exit(), 20);`;

@@ -10,7 +10,7 @@ import { Readable } from 'node:stream';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { getNumber } from '../../src/restore/io/fields.ts';
 import { CHECKSUM_BYTES, openSnapshot } from '../../src/restore/io/files.ts';
-import { runProcess } from '../../src/restore/io/process.ts';
+import { runProcess } from '../../src/repair/io/process.ts';
 import { Shell } from '../../src/restore/io/shell.ts';
 import { createSandbox } from '../../src/restore/io/sandbox.ts';
 import { createVolume, searchVolumes } from '../../src/restore/io/volume.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import type { Container } from '../../src/repair/objects.ts';
 import { chooseLayout, findMarkedRestore, type Evidence } from '../../src/restore/plan/data-directory.ts';
 import { buildLayout } from '../../src/restore/plan/folders.ts';
-import type { Container } from '../../src/restore/plan/members.ts';
 import { RefusalError } from '../../src/restore/plan/refusals.ts';
 import { readSettings, type DataLocation } from '../../src/restore/plan/settings.ts';
 import { FROM_FILE, runCommand, type Call } from './fake-ports.ts';

@@ -1,10 +1,10 @@
 // One run of the command against simulated members. Before and after each call a hook may fail it, kill the run or change them.
 import { createHash } from 'node:crypto';
+import type { Node } from '../../src/repair/objects.ts';
 import type { Layout } from '../../src/restore/plan/folders.ts';
 import type { Member } from '../../src/restore/plan/members.ts';
 import type { Task } from '../../src/restore/plan/next-step.ts';
 import type { DataLocation } from '../../src/restore/plan/settings.ts';
-import type { Node } from '../../src/restore/plan/unreachable.ts';
 import { EMPTY_TAIL, type WalTail } from '../../src/restore/plan/wal.ts';
 import {
   StepError,

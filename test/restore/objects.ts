@@ -1,12 +1,5 @@
-import {
-  findEtcd,
-  findMember,
-  type Claim,
-  type Container,
-  type Member,
-  type Pod,
-  type StatefulSet,
-} from '../../src/restore/plan/members.ts';
+import type { Claim, Container, Pod, StatefulSet } from '../../src/repair/objects.ts';
+import { findEtcd, findMember, type Member } from '../../src/restore/plan/members.ts';
 import type { Target } from '../../src/restore/plan/recovery-steps.ts';
 import type { Settings } from '../../src/restore/plan/settings.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Arguments } from '../../src/cli/options/arguments.ts';
 import { RESTORE } from '../../src/cli/options/restore.ts';
-import { LOCK_ANNOTATION } from '../../src/restore/plan/record.ts';
+import { LOCK_ANNOTATION } from '../../src/repair/lock.ts';
 import { StepError } from '../../src/restore/run/ports.ts';
 import { buildRestoreFinishedCondition } from '../../src/status/leftovers/restore.ts';
 import { toStringMap } from '../../src/text/json.ts';

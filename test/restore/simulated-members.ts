@@ -1,6 +1,6 @@
 // Three members with their volumes, a kubelet and a client that keeps writing. It knows nothing of the restore's folders.
+import type { Pod } from '../../src/repair/objects.ts';
 import { buildLayout, type Layout, type MemberFiles } from '../../src/restore/plan/folders.ts';
-import type { Pod } from '../../src/restore/plan/members.ts';
 import { IMAGE_ANNOTATION } from '../../src/restore/plan/record.ts';
 import type { LoginProblem } from '../../src/restore/run/ports.ts';
 import { buildPod, IMAGE } from './objects.ts';

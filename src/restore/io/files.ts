@@ -4,7 +4,6 @@ import { constants, createReadStream, existsSync } from 'node:fs';
 import { access, copyFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { readText } from '../../text/decode.ts';
 import { ExpectedError, getErrorCode } from '../../text/error.ts';
 import type { LocalFile, Ports, SourceFile } from '../run/ports.ts';
 
@@ -42,15 +41,6 @@ export async function openSnapshot(path: string): Promise<SourceFile> {
   if (isArchive || file.bytes % PAGE_BYTES !== 0)
     throw new ExpectedError(`${path} is damaged or cut short: it does not match its checksum`);
   return { ...file, format: 'database' };
-}
-
-export async function readPassword(path: string): Promise<string> {
-  const content = await readText(path).catch((error: unknown) => {
-    throw new ExpectedError(`${path} can't be read (${getErrorCode(error)})`);
-  });
-  const [password = ''] = content.split(/\r?\n/);
-  if (password === '') throw new ExpectedError(`the first line of ${path} has no password`);
-  return password;
 }
 
 export async function checkCanKeep(path: string): Promise<void> {

@@ -1,5 +1,7 @@
 /* Starts the containers in which the steps run, keeps them alive, and ends them. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { hasStatusReason } from '../../repair/io/kubectl.ts';
+import { type Container, type Pod, isLost } from '../../repair/objects.ts';
 import { ExpectedError } from '../../text/error.ts';
 import { truncateLine } from '../../text/sanitize.ts';
 import {
@@ -16,14 +18,13 @@ import {
   type Images,
   type Programs,
 } from '../plan/containers.ts';
-import { isRunning, listClaimMounts, type Container, type Etcd, type Member, type Pod } from '../plan/members.ts';
+import { isRunning, listClaimMounts, type Etcd, type Member } from '../plan/members.ts';
 import type { Task } from '../plan/next-step.ts';
 import { refuse } from '../plan/refusals.ts';
 import { readSettings, VOLUMES } from '../plan/settings.ts';
-import { isLost } from '../plan/unreachable.ts';
 import { StepError, type Mount, type Sandbox } from '../run/ports.ts';
 import { findField } from './fields.ts';
-import { hasStatusReason, type Kubectl } from './kubectl.ts';
+import type { RestoreKubectl } from './kubectl.ts';
 import { createSandbox } from './sandbox.ts';
 import { Shell, type ShellOptions } from './shell.ts';
 import { createVolume, searchVolumes } from './volume.ts';
@@ -48,7 +49,7 @@ export interface PodsOptions extends Pick<ShellOptions, 'login' | 'temporaryFold
 type PodId = Pick<Member, 'name' | 'uid'>;
 
 export class Pods {
-  readonly #kubectl: Kubectl;
+  readonly #kubectl: RestoreKubectl;
   readonly #options: PodsOptions;
   readonly #shells: Shell[] = [];
   readonly #heartbeat = setInterval(
@@ -58,7 +59,7 @@ export class Pods {
   #scratchPod: string | null = null;
   #names = 0;
 
-  constructor(kubectl: Kubectl, options: PodsOptions) {
+  constructor(kubectl: RestoreKubectl, options: PodsOptions) {
     this.#kubectl = kubectl;
     this.#options = options;
   }
@@ -214,7 +215,7 @@ export class Pods {
     await this.#poll(member, 'the API server to take an ephemeral container', async (pod) => {
       const spec = { ...pod.spec, ephemeralContainers: [...(pod.spec?.ephemeralContainers ?? []), container] };
       try {
-        await this.#kubectl.sendToPod('replace', `${member.name}/ephemeralcontainers`, { ...pod, spec });
+        await this.#kubectl.sendRaw('replace', `pods/${member.name}/ephemeralcontainers`, { ...pod, spec });
         return true;
       } catch (error) {
         if (hasStatusReason(error, 'Conflict')) return false;

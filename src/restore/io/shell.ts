@@ -8,11 +8,11 @@ import { readFile, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
+import { ProcessError, type ProcessOptions } from '../../repair/io/process.ts';
 import { ExpectedError, getErrorCode } from '../../text/error.ts';
 import { failedWith, StepError, type LocalFile } from '../run/ports.ts';
 import { findLoginError } from './fields.ts';
 import { hashFile } from './files.ts';
-import { ProcessError, type ProcessOptions } from './process.ts';
 
 const ATTEMPTS = 3;
 const PROGRESS_MS = 10_000;

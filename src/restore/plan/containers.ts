@@ -3,7 +3,8 @@
  * and a second container runs it in etcd's image. Both use the member's user and security context, so Pod Security
  * admits them if it admits the member.
  */
-import type { Container, Member, Pod } from './members.ts';
+import type { Container, Pod } from '../../repair/objects.ts';
+import type { Member } from './members.ts';
 import { refuse } from './refusals.ts';
 import { VOLUMES } from './settings.ts';
 

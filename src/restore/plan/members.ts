@@ -1,15 +1,8 @@
 /* Determines from the API objects which pods a restore affects, and what may be done to them. */
-import type { V1Container, V1PersistentVolumeClaim, V1Pod, V1StatefulSet } from '@kubernetes/client-node';
-import type { Wire } from '../../objects/shape.ts';
+import { listPodNames, type Claim, type Container, type Pod, type StatefulSet } from '../../repair/objects.ts';
 import { getSourcePod, type Task } from './next-step.ts';
 import { IMAGE_ANNOTATION } from './record.ts';
 import { refuse } from './refusals.ts';
-
-// Unlike the webhook, a restore copies whole sections of these objects, so it uses their complete types.
-export type StatefulSet = Wire<V1StatefulSet>;
-export type Pod = Wire<V1Pod>;
-export type Claim = Wire<V1PersistentVolumeClaim>;
-export type Container = Wire<V1Container>;
 
 /** The etcd cluster that a StatefulSet runs. */
 export interface Etcd {
@@ -31,11 +24,12 @@ export interface Member {
   readonly image: string;
 }
 
-export function findEtcd({ metadata = {}, spec }: StatefulSet, task: Task, containerName: string | null): Etcd {
+export function findEtcd(set: StatefulSet, task: Task, containerName: string | null): Etcd {
+  const { metadata = {}, spec } = set;
   const { name = '', ownerReferences: [owner] = [] } = metadata;
   if (owner !== undefined && task.kind !== 'save') refuse({ kind: 'operator', owner: `${owner.kind} ${owner.name}` });
   if (!spec?.replicas) refuse({ kind: 'no-replicas' });
-  const pods = Array.from({ length: spec.replicas }, (_, index) => `${name}-${index + (spec.ordinals?.start ?? 0)}`);
+  const pods = listPodNames(set);
   checkSourceIsMember(task, pods);
   return { name, pods, ...findContainer(spec, containerName), isParallel: spec.podManagementPolicy === 'Parallel' };
 }

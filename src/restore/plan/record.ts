@@ -1,12 +1,11 @@
 import { z } from 'zod';
 import { PHASE_ANNOTATION, splitPhaseAnnotation } from '../../objects/restore-annotation.ts';
+import type { Annotations } from '../../repair/objects.ts';
 import { ExpectedError } from '../../text/error.ts';
 import { parseJson } from '../../text/json.ts';
 
 /** On the StatefulSet: the JSON state that a later run needs to resume. Version 0.3.1 did not write it. */
 const PROGRESS_ANNOTATION = 'etcd-guard.io/restore-progress';
-/** On the StatefulSet: the run that holds the lock, and a counter that increases while that run is alive. */
-export const LOCK_ANNOTATION = 'etcd-guard.io/restore-lock';
 /** On a stopped pod: its real image. */
 export const IMAGE_ANNOTATION = 'etcd-guard.io/restore-image';
 
@@ -69,8 +68,6 @@ const phaseSchema = z.object({ phase: z.enum(['swap', 'check', 'undo']), id: wor
 /** An unfinished restore. Its source is a pod's name, or `sha256:` and the checksum of a file. */
 export type RestoreRecord = Readonly<z.infer<typeof phaseSchema> & z.infer<typeof progressSchema>>;
 
-export type Annotations = Readonly<Record<string, string | null>>;
-
 /** Returns null if there is no unfinished restore. Throws if the phase annotation can't be parsed. */
 export function parseRecord(annotations: Annotations = {}): RestoreRecord | null {
   const text = annotations[PHASE_ANNOTATION] ?? '';
@@ -83,7 +80,6 @@ export function parseRecord(annotations: Annotations = {}): RestoreRecord | null
   return { isSwapped: phase === 'check', ...(progress?.id === id && progress), ...data };
 }
 
-/** A null value removes its annotation. */
 export function formatRecord(record: RestoreRecord | null): Annotations {
   if (record === null) return { [PHASE_ANNOTATION]: null, [PROGRESS_ANNOTATION]: null };
   const { phase, source, ...progress } = record;

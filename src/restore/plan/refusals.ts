@@ -10,7 +10,6 @@ import type { Doubt } from './source.ts';
 /** Why the command stops before it has moved any data. */
 export type Refusal =
   | { readonly kind: 'unfinished' | 'no-replicas' | 'nothing-to-undo' | 'not-confirmed' }
-  | { readonly kind: 'locked'; readonly holder: string }
   | { readonly kind: 'operator'; readonly owner: string }
   | { readonly kind: 'no-member'; readonly pod: string; readonly pods: readonly string[] }
   | { readonly kind: 'which-container'; readonly containers: readonly string[] }
@@ -82,8 +81,6 @@ export function formatRefusal(refusal: Refusal, target: Target): string {
   switch (refusal.kind) {
     case 'unfinished':
       return 'an earlier run has to be finished first';
-    case 'locked':
-      return `another run is at work on this etcd cluster, since ${refusal.holder} (UTC). Wait until it ends`;
     case 'operator':
       return `it belongs to ${refusal.owner}, whose operator would interfere. Use that operator's restore`;
     case 'no-replicas':

@@ -1,9 +1,5 @@
 /* Finds out why a member's volume can't be opened. */
-import type { V1Node, V1PersistentVolume, V1Pod } from '@kubernetes/client-node';
-import type { Wire } from '../../objects/shape.ts';
-
-export type Node = Wire<V1Node>;
-export type PersistentVolume = Wire<V1PersistentVolume>;
+import type { PersistentVolume, Pod } from '../../repair/objects.ts';
 
 /** A node whose kubelet no longer reports. */
 export interface LostNode {
@@ -36,17 +32,9 @@ export interface Unreachable {
   readonly uncheckedClaims: readonly string[];
 }
 
-/**
- * True if the Node is deleted or its kubelet has stopped reporting. A node that reports itself as not Ready is not
- * lost, because it may still run containers.
- */
-export function isLost(node: Node | null): boolean {
-  return node === null || node.status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'Unknown';
-}
-
 /** Returns null if the volume can be opened. `lostNode` is the pod's node, if that node is lost. */
 export function findCause(
-  pod: Wire<V1Pod> | undefined,
+  pod: Pod | undefined,
   state: string,
   lostNode: LostNode | null,
   isParallel: boolean,

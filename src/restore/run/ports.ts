@@ -1,14 +1,15 @@
 /* The interfaces for all I/O of a run. ../io implements them with kubectl, and the tests with fakes. */
+import type { Node, Pod } from '../../repair/objects.ts';
+import type { RepairKubernetes, Runtime } from '../../repair/ports.ts';
 import { ExpectedError } from '../../text/error.ts';
 import type { FreeSpace } from '../plan/capacity.ts';
 import type { Folders, Layout, MemberFiles, Move } from '../plan/folders.ts';
-import type { Claim, Etcd, Member, Pod, StatefulSet } from '../plan/members.ts';
+import type { Etcd, Member } from '../plan/members.ts';
 import type { Peer } from '../plan/membership.ts';
 import type { Fingerprint } from '../plan/next-step.ts';
-import type { Annotations, ExpectedState } from '../plan/record.ts';
+import type { ExpectedState } from '../plan/record.ts';
 import type { DataLocation, Settings } from '../plan/settings.ts';
 import type { Contents } from '../plan/source.ts';
-import type { Node, PersistentVolume } from '../plan/unreachable.ts';
 import type { WalTail } from '../plan/wal.ts';
 
 /**
@@ -51,19 +52,11 @@ export interface SourceFile extends LocalFile {
   readonly format: 'snapshot' | 'database' | 'archive';
 }
 
-/** Access to the StatefulSet and its related objects. */
-export interface Kubernetes {
-  readStatefulSet(): Promise<StatefulSet>;
-  /** Returns the new resourceVersion, or null if the StatefulSet has changed since the given one. */
-  annotate(annotations: Annotations, resourceVersion: string): Promise<string | null>;
+export interface Kubernetes extends RepairKubernetes {
   listPods(): Promise<readonly Pod[]>;
-  listClaims(): Promise<readonly Claim[]>;
   /** Returns the raft index that etcd-guard last saw on each PVC, by UID. */
   readSeenIndexes(): Promise<ReadonlyMap<string, number>>;
-  /** Returns null if there is no such Node. */
-  readNode(name: string): Promise<Node | null>;
   listNodes(labelSelector: string): Promise<readonly Node[]>;
-  readPersistentVolume(name: string): Promise<PersistentVolume | null>;
   /** `setImage` and `deletePod` fail if the pod has been replaced. */
   setImage(member: Member, image: string, mode?: 'dry-run'): Promise<void>;
   deletePod(member: Member): Promise<void>;
@@ -176,7 +169,7 @@ export interface Sandbox {
   save(): Promise<LocalFile>;
 }
 
-export interface Ports {
+export interface Ports extends Runtime {
   readonly kubernetes: Kubernetes;
   openVolume(etcd: Etcd, member: Member): Promise<Mount>;
   /** Starts a temporary pod that is modelled on the member's, with resources for data of this size. */
@@ -187,16 +180,6 @@ export interface Ports {
   /** Deletes a downloaded file that was not kept. */
   discard(file: LocalFile): Promise<void>;
   findKept(path: string): Promise<LocalFile | null>;
-  say(text: string): void;
-  confirm(): Promise<boolean>;
-  throwIfInterrupted(): void;
-  /** Rejects once the run is interrupted. */
-  sleep(ms: number): Promise<void>;
-  /** Calls the callback repeatedly, `ms` after each call has finished, until the returned function is called. */
-  repeat(ms: number, callback: () => Promise<unknown>): () => void;
-  now(): number;
-  /** Aborts the calls in progress, and allows new calls for the cleanup, even if the run was interrupted. */
-  beginCleanUp(): Promise<void>;
   /** Stops the containers, and deletes the temporary pod and temporary files. Never fails. */
   close(): Promise<void>;
 }

@@ -1,13 +1,7 @@
 /* Finds the members whose volumes can be opened, and the reason why each other volume can't. */
-import { findMember, getState, type Claim, type Etcd, type Member } from '../plan/members.ts';
-import {
-  findCause,
-  findNodeLabel,
-  isLost,
-  type DeadClaim,
-  type LostNode,
-  type Unreachable,
-} from '../plan/unreachable.ts';
+import { type Claim, isLost } from '../../repair/objects.ts';
+import { findMember, getState, type Etcd, type Member } from '../plan/members.ts';
+import { findCause, findNodeLabel, type DeadClaim, type LostNode, type Unreachable } from '../plan/unreachable.ts';
 import type { Kubernetes } from './ports.ts';
 
 export interface Reach {

@@ -1,29 +1,22 @@
+import { Lock, LockedError } from '../../repair/lock.ts';
+import { UNCHANGED, type Outcome } from '../../repair/ports.ts';
 import { formatError } from '../../text/error.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { findEtcd } from '../plan/members.ts';
 import { checkNothingElseIsUnfinished, getSourcePod } from '../plan/next-step.ts';
-import { parseRecord, type RestoreRecord } from '../plan/record.ts';
+import { formatRecord, parseRecord, type RestoreRecord } from '../plan/record.ts';
 import { formatRefusal, RefusalError } from '../plan/refusals.ts';
 import { list } from './list.ts';
-import { Lock } from './lock.ts';
 import type { Ports } from './ports.ts';
 import { restore } from './restore.ts';
 import { save } from './save.ts';
 import { Session, type Request } from './session.ts';
 import { undo } from './undo.ts';
 
-export interface Outcome {
-  readonly exitCode: 0 | 1 | 3;
-  /** What went wrong, and in what state etcd is. */
-  readonly failure?: { readonly cause: string; readonly state: string };
-}
-
-export const UNCHANGED = 'This run has not changed etcd or its data.';
-
 /** Executes a request, and cleans up afterwards. Errors are returned in the outcome, never thrown. */
 export async function run(request: Request, ports: Ports): Promise<Outcome> {
   const { task } = request;
-  const lock = new Lock(ports, request.run);
+  const lock = new Lock(ports, request.run, { parse: parseRecord, format: formatRecord });
   const needsLock = task.kind === 'restore' || task.kind === 'undo';
   let session: Session | undefined;
   try {
@@ -54,7 +47,7 @@ function runTask(session: Session): Promise<'done' | 'unverified' | void> {
 function describeFailure(error: unknown, request: Request, record: RestoreRecord | null, session?: Session): Outcome {
   const refusal = error instanceof RefusalError ? error.refusal : null;
   const cause = refusal === null ? formatError(error) : formatRefusal(refusal, request);
-  if (record === null || refusal?.kind === 'locked') {
+  if (record === null || error instanceof LockedError) {
     const state = session?.restartsAtStart.size
       ? 'The members were stopped, and start again on their old data.'
       : UNCHANGED;

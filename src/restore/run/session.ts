@@ -1,14 +1,14 @@
+import type { Lock } from '../../repair/lock.ts';
 import { ExpectedError } from '../../text/error.ts';
 import { listLeftovers, type Folders, type MemberFiles } from '../plan/folders.ts';
 import { findMember, isRunning, type Etcd, type Member } from '../plan/members.ts';
 import { getSourcePod, type Task } from '../plan/next-step.ts';
-import type { Taken } from '../plan/record.ts';
+import type { RestoreRecord, Taken } from '../plan/record.ts';
 import type { Target } from '../plan/recovery-steps.ts';
 import { refuse } from '../plan/refusals.ts';
 import type { Contents } from '../plan/source.ts';
 import { mayStartSoon, type Unreachable } from '../plan/unreachable.ts';
 import { locateData } from './locate.ts';
-import type { Lock } from './lock.ts';
 import { failedWith, type LocalFile, type Ports, type Sandbox, type SourceFile, type Volume } from './ports.ts';
 import { readReach, type Reach } from './reach.ts';
 
@@ -41,7 +41,7 @@ const NEW_POD_MS = 90_000;
 export class Session {
   readonly request: Request;
   readonly ports: Ports;
-  readonly lock: Lock;
+  readonly lock: Lock<RestoreRecord>;
   readonly etcd: Etcd;
   volumes: readonly Volume[] = [];
   unreachable: readonly Unreachable[] = [];
@@ -59,7 +59,7 @@ export class Session {
   /** Each pod's restart count at the time when this run started the members, by pod UID. */
   readonly restartsAtStart = new Map<string, number>();
 
-  constructor(request: Request, ports: Ports, lock: Lock, etcd: Etcd) {
+  constructor(request: Request, ports: Ports, lock: Lock<RestoreRecord>, etcd: Etcd) {
     this.request = request;
     this.ports = ports;
     this.lock = lock;

@@ -1,21 +1,45 @@
-import { ExpectedError } from '../../text/error.ts';
-import { formatRecord, LOCK_ANNOTATION, parseRecord, type RestoreRecord } from '../plan/record.ts';
-import { refuse } from '../plan/refusals.ts';
-import type { Ports } from './ports.ts';
+import { ExpectedError } from '../text/error.ts';
+import type { Annotations } from './objects.ts';
+import type { RepairKubernetes, Runtime } from './ports.ts';
+
+/**
+ * On the StatefulSet: the run that holds the lock, and a counter that increases while that run is alive. `replace` uses
+ * this name too, so that the restore of earlier releases respects its lock.
+ */
+export const LOCK_ANNOTATION = 'etcd-guard.io/restore-lock';
 
 const RENEW_MS = 4_000;
 /** A lock expires if it is unchanged for this long. The waiting run measures the time, so clock skew is harmless. */
 const EXPIRY_MS = 15_000;
 const MAX_CONFLICTS = 10;
 
+type LockPorts = Pick<Runtime, 'say' | 'sleep' | 'repeat' | 'now'> & {
+  readonly kubernetes: Pick<RepairKubernetes, 'readStatefulSet' | 'annotate'>;
+};
+
+/** How a command stores the record of an unfinished repair. Null stands for no record. */
+export interface RecordFormat<R> {
+  readonly parse: (annotations: Annotations) => R | null;
+  readonly format: (record: R | null) => Annotations;
+}
+
+export class LockedError extends ExpectedError {
+  override readonly name = 'LockedError';
+
+  constructor(holder: string) {
+    super(`another run is at work on this etcd cluster, since ${holder} (UTC). Wait until it ends`);
+  }
+}
+
 /**
  * The lock that allows one run to change an etcd cluster, and the record of that change. Both are annotations on the
  * StatefulSet, so they need no additional permission, and only the lock holder can write the record.
  */
-export class Lock {
-  record: RestoreRecord | null = null;
-  readonly #ports: Ports;
+export class Lock<R> {
+  record: R | null = null;
+  readonly #ports: LockPorts;
   readonly #run: string;
+  readonly #format: RecordFormat<R>;
   #writes = 0;
   /** The StatefulSet's resourceVersion after our last write. */
   #version: string | null = null;
@@ -23,21 +47,22 @@ export class Lock {
   #queue: Promise<unknown> = Promise.resolve();
   #stopRenewing: (() => void) | null = null;
 
-  constructor(ports: Ports, run: string) {
+  constructor(ports: LockPorts, run: string, format: RecordFormat<R>) {
     this.#ports = ports;
     this.#run = run;
+    this.#format = format;
   }
 
-  /** Takes the lock. If another run holds it, waits for it to expire, and refuses if that run renews it. */
+  /** Takes the lock. If another run holds it, waits for it to expire, and throws if that run renews it. */
   async acquire(): Promise<void> {
     const ports = this.#ports;
     const first = await this.#read();
     const expiryMs = ports.now() + EXPIRY_MS;
     if (first.lock !== '') ports.say(`The run ${first.holder} has the lock. Waiting to see whether it is alive.`);
     for (let current = first; ; current = await this.#read()) {
-      if (current.lock !== '' && current.lock !== first.lock) refuse({ kind: 'locked', holder: current.holder });
+      if (current.lock !== '' && current.lock !== first.lock) throw new LockedError(current.holder);
       const isFree = current.lock === '' || current.readAtMs >= expiryMs;
-      this.record = parseRecord(current.annotations);
+      this.record = this.#format.parse(current.annotations);
       this.#renewedAtMs = ports.now();
       if (isFree)
         this.#version = await ports.kubernetes.annotate({ [LOCK_ANNOTATION]: `${this.#run} 0` }, current.version);
@@ -53,10 +78,10 @@ export class Lock {
   }
 
   /**
-   * Stores the record. If the write fails, the restore counts as unfinished, because we can't know whether the write
+   * Stores the record. If the write fails, the repair counts as unfinished, because we can't know whether the write
    * was applied.
    */
-  async save(record: RestoreRecord | null): Promise<void> {
+  async save(record: R | null): Promise<void> {
     const previous = this.record;
     this.record = record;
     try {
@@ -97,7 +122,7 @@ export class Lock {
         const startMs = this.#ports.now();
         const version = this.#version ?? (await this.#readOwnVersion());
         const lock = intent === 'hold' ? `${this.#run} ${++this.#writes}` : null;
-        const annotations = { ...formatRecord(this.record), [LOCK_ANNOTATION]: lock };
+        const annotations = { ...this.#format.format(this.record), [LOCK_ANNOTATION]: lock };
         this.#version = await this.#ports.kubernetes.annotate(annotations, version);
         if (this.#version === null) continue;
         this.#renewedAtMs = startMs;

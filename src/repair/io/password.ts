@@ -1,0 +1,12 @@
+import { readText } from '../../text/decode.ts';
+import { ExpectedError, getErrorCode } from '../../text/error.ts';
+
+/** Reads the file of --password-file. */
+export async function readPassword(path: string): Promise<string> {
+  const content = await readText(path).catch((error: unknown) => {
+    throw new ExpectedError(`${path} can't be read (${getErrorCode(error)})`);
+  });
+  const [password = ''] = content.split(/\r?\n/);
+  if (password === '') throw new ExpectedError(`the first line of ${path} has no password`);
+  return password;
+}
