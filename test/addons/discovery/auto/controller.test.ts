@@ -124,6 +124,12 @@ async function edit(patch: Json): Promise<void> {
 /** Writes the status as if etcd-guard had checked the etcd. */
 const setStatus = (status: Json) => edit({ status: { observedGeneration: 0, ...status } });
 
+/** A more severe reason hides this one in `status.reason`. */
+function setNotInForce(reason: string) {
+  const inForce = { type: 'InForce', status: 'False', reason, message: '', lastTransitionTime: '2026-01-15T12:00:00Z' };
+  return setStatus({ reason: 'RestoreUnfinished', conditions: [inForce] });
+}
+
 function putUserGuard(status: Json, spec: Json = {}): void {
   api.put(guardObject({ name: 'mine', spec, status: { observedGeneration: 1, ...status } }));
 }
@@ -538,10 +544,10 @@ describe('an auto-made EtcdGuard', () => {
 
   test('retests its connection after a TLS failure, but not when etcd is silent', async () => {
     trial = vi.fn<typeof trial>(trial);
-    await setStatus({ reason: 'NotInForceNoAnswer' });
+    await setNotInForce('NotInForceNoAnswer');
     await advanceSeconds(60);
     expect(trial).not.toHaveBeenCalled();
-    await setStatus({ reason: 'NotInForceTLS' });
+    await setNotInForce('NotInForceTLS');
     await advanceSeconds(120);
     expect(trial).toHaveBeenCalled();
   });
