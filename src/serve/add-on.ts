@@ -59,7 +59,7 @@ export interface AddOnContext extends Telemetry {
    * True if a cached EtcdGuard in the namespace lists this uid in `status.volumes`. Makes no
    * request, so it works while the API server is down.
    */
-  readonly isRecordedVolume: (namespace: string, uid: string, filter?: GuardFilter) => boolean;
+  readonly isRecordedVolume: (namespace: string, uid: string, filter: GuardFilter) => boolean;
   readonly flowControl: FlowControl;
 }
 
@@ -83,6 +83,19 @@ export interface RunningAddOn {
   onStoppedLeading?(): void;
   /** Resolves within a few seconds and never rejects. */
   close?(): Promise<void>;
+}
+
+/** Returns the handler for each add-on's path. Each review takes one seat from `flowControl`. */
+export function collectHandlers(addOns: readonly RunningAddOn[], flowControl: FlowControl): Map<string, ReviewHandler> {
+  const handlers = new Map<string, ReviewHandler>();
+  for (const { path, handle, usesFlowControl } of addOns) {
+    if (path === undefined || handle === undefined) continue;
+    handlers.set(
+      path,
+      usesFlowControl ? handle : (review, timing) => flowControl.runAtOnce(() => handle(review, timing)),
+    );
+  }
+  return handlers;
 }
 
 /** The dependencies passed to the `servePage` hook. */

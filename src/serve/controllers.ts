@@ -109,7 +109,7 @@ export function createControllers(context: ControllersContext) {
     recordIncident: (incident: TrialIncident) => trial.record(incident),
     mayWrite,
     /** True if a cached EtcdGuard in the namespace lists this uid in `status.volumes`. */
-    isRecordedVolume: (namespace: string, uid: string, filter: GuardFilter = () => true) =>
+    isRecordedVolume: (namespace: string, uid: string, filter: GuardFilter) =>
       guards.listInNamespace(namespace).some((guard) => guard.volumeUids.includes(uid) && filter(guard)),
     isKnownMember: ({ namespace, name }: NamespacedName, filter: GuardFilter = () => true) =>
       guards.listInNamespace(namespace).some((guard) => guard.podNames.includes(name) && filter(guard)),

@@ -3,7 +3,6 @@ import { createAdviceWebhook } from '../webhook/admission/advice-webhook.ts';
 import type { GuardFilter } from '../webhook/admission/deletion-queue.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { FlowControl } from '../webhook/admission/flow-control.ts';
-import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
 import type { RecordIncident } from '../webhook/admission/trial-incident.ts';
 import { connectOrThrow, NO_CONFIG_HINT } from '../cli/guards/from-kubernetes.ts';
 import { validateGuard } from '../kubernetes/guards/validate-guard.ts';
@@ -32,7 +31,7 @@ import { loadHooks } from '../cli/hooks.ts';
 import type { Backend } from './backend.ts';
 import type { Telemetry } from './telemetry.ts';
 import { createControllers } from './controllers.ts';
-import type { AddOn, RunningAddOn } from './add-on.ts';
+import { collectHandlers, type AddOn } from './add-on.ts';
 
 interface KubernetesBackendContext extends Telemetry, Pick<CommandContext, 'environment'> {
   readonly config: ServeConfig;
@@ -73,7 +72,7 @@ export async function openKubernetesBackend(
   const recordEvent: RecordEvent = (newEvent) => events.recordEvent(newEvent);
   const recordIncident: RecordIncident = (incident) => controllers.recordIncident(incident);
   const mayWrite = (): boolean => controllers.mayWrite();
-  const isRecordedVolume = (namespace: string, uid: string, filter?: GuardFilter): boolean =>
+  const isRecordedVolume = (namespace: string, uid: string, filter: GuardFilter): boolean =>
     controllers.isRecordedVolume(namespace, uid, filter);
   const addOnContext = {
     ...context,
@@ -119,18 +118,6 @@ export async function openKubernetesBackend(
       api.close();
     },
   };
-}
-
-function collectHandlers(addOns: readonly RunningAddOn[], flowControl: FlowControl): Map<string, ReviewHandler> {
-  const handlers = new Map<string, ReviewHandler>();
-  for (const { path, handle, usesFlowControl } of addOns) {
-    if (path === undefined || handle === undefined) continue;
-    handlers.set(
-      path,
-      usesFlowControl ? handle : (review, timing) => flowControl.runAtOnce(() => handle(review, timing)),
-    );
-  }
-  return handlers;
 }
 
 /** Creates the Event recorder. Its failures never block a review. */

@@ -99,11 +99,11 @@ test('the cached EtcdGuard of a member or a PVC says whether it is suspended, an
   const api = new FakeKubernetes(guardObject({ spec: { suspend: true, policy: { exempt: ['jane'] } }, status }));
   const controllers = await buildControllers(api, createLogger('error', { write: () => undefined }), () => true);
   controllers.start();
-  const lookUp = (filter?: GuardFilter): readonly boolean[] => [
+  const lookUp = (filter: GuardFilter): readonly boolean[] => [
     controllers.isKnownMember({ namespace: 'default', name: 'etcd-0' }, filter),
     controllers.isRecordedVolume('default', 'uid-of-data-etcd-0', filter),
   ];
-  await expect.poll(() => lookUp()).toEqual([true, true]);
+  await expect.poll(() => lookUp(() => true)).toEqual([true, true]);
   expect(lookUp(({ suspended, policy }) => suspended === true && policy.exempt?.[0] === 'jane')).toEqual([true, true]);
   expect(lookUp(({ suspended }) => suspended !== true)).toEqual([false, false]);
   await controllers.stop();

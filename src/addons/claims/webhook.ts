@@ -82,7 +82,7 @@ export function serveKubernetes(context: ClaimContext) {
       const denial = `PersistentVolumeClaim ${request.name} may hold data of etcd. ${message ?? INTERNAL_ERROR_MESSAGE}`;
       const warning = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${describeFailedReview(error)}`;
       // Deny only if the claim appears to be etcd's: a failure of etcd-guard must not block other workloads' claims.
-      const isListedInGuardStatus = context.isRecordedVolume(request.namespace, request.claimUid ?? '');
+      const isListedInGuardStatus = context.isRecordedVolume(request.namespace, request.claimUid ?? '', () => true);
       const isDenied = isListedInGuardStatus || isLabelledAsEtcd(request.labels) || ETCD_CLAIM_NAME.test(request.name);
       reportFailure(toObjectRequest(request), error, reporter, isDenied ? denial : undefined);
       return isDenied

@@ -1,7 +1,8 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { serveKubernetes } from '../../../src/addons/claims/webhook.ts';
 import { GARBAGE_COLLECTOR } from '../../../src/decision/callers.ts';
 import type { KubernetesObject } from '../../../src/kubernetes/api/api.ts';
+import { collectHandlers } from '../../../src/serve/add-on.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { toRecord, type Json } from '../../../src/text/json.ts';
 import { allowEverything } from '../../../src/webhook/admission/audit-mode.ts';
@@ -14,6 +15,8 @@ import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
 import { CONTEXT, GuardedStatefulSet, REVIEW_TIMEOUT_MS } from '../../faults/guarded-stateful-set.ts';
 
 const BUSY = { code: 429, message: expect.stringMatching(/is busy.*this deletion.*\nReason: Busy$/s) };
+
+const checkOperator = () => Promise.reject(new Error('no custom resource owns these claims'));
 
 interface Scene {
   /** How long other deletions occupy all seats. */
@@ -69,8 +72,8 @@ async function deleteClaim(scene: Scene = {}) {
     metrics,
     flowControl,
     recordEvent: (event) => void events.push(event),
-    isRecordedVolume: (_namespace, _uid, filter = () => true) => cached !== null && filter(cached),
-    checkOperator: () => Promise.reject(new Error('no custom resource owns these claims')),
+    isRecordedVolume: (_namespace, _uid, filter) => cached !== null && filter(cached),
+    checkOperator,
   });
   const review = buildReview(api.at('PersistentVolumeClaim', 'data-etcd-1'), scene);
   const reply = (mode === 'audit' ? allowEverything(handle) : handle)(review, timing);
@@ -104,6 +107,35 @@ describe("the deletion of a recorded PVC that can't start in time", () => {
     expect(response).toMatchObject({ allowed: true, warnings: [expect.stringContaining('did not review')] });
     expect(events).toEqual([]);
   });
+});
+
+test('as many deletions as there are seats run at once, because each takes only one', async () => {
+  const clock = useFakeTimersInTest();
+  const readMs = 1_000;
+  const { api, reader } = createCluster({ readMs });
+  const list = vi.spyOn(api, 'list');
+  const flowControl = new FlowControl({ hasBacklog: false, waitMs: 0 }, () => 0);
+  const addOn = serveKubernetes({
+    ...CONTEXT,
+    reader,
+    metrics: new Metrics('test'),
+    flowControl,
+    isRecordedVolume: () => true,
+    checkOperator,
+  });
+  const [handle] = collectHandlers([addOn], flowControl).values();
+  const review = buildReview(api.at('PersistentVolumeClaim', 'data-etcd-1'), {});
+  const timing = { timeoutMs: REVIEW_TIMEOUT_MS, arrivedAtMs: performance.now() };
+  const send = async () => handle?.(review, timing);
+  const replies = [send()];
+  await clock.advance(0);
+  const readsPerReview = list.mock.calls.length;
+  expect(readsPerReview).toBeGreaterThan(0);
+  while (replies.length < 2 * SEATS) replies.push(send());
+  await clock.advance(readMs - 1);
+  expect(list).toHaveBeenCalledTimes(SEATS * readsPerReview);
+  await clock.advance(REVIEW_TIMEOUT_MS);
+  await Promise.all(replies);
 });
 
 describe('while deletions occupy all seats', () => {
