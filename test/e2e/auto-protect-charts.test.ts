@@ -5,17 +5,20 @@ import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } f
 import { z } from 'zod';
 import { ROOT } from '../deploy/manifests.ts';
 import { AutoProtected } from '../harness/installations/auto-protected.ts';
-import { ChartRelease } from '../harness/installations/chart-release.ts';
+import { allocateAddresses } from '../harness/kubernetes/pod-processes.ts';
 import { etcdEnvironment } from '../harness/etcd/etcd-cluster.ts';
 import { findLoginEtcd } from '../harness/programs/login-etcd.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { until } from '../harness/processes/until.ts';
+import { TemplatedEtcd } from '../harness/workloads/templated-etcd.ts';
+import { runInShell } from '../harness/docs/shell.ts';
 
 // Tests auto-protect during everyday Helm operations, with the real StatefulSet controller and real etcd.
 
 const POLL = { timeout: 90_000, interval: 200 };
 const withGeneration = z.object({ metadata: z.object({ generation: z.number() }) });
 const conditionList = z.object({ conditions: z.array(z.object({ type: z.string(), message: z.string() })) });
+const getAddress = allocateAddresses('127.0.115');
 
 let cluster: AutoProtected;
 
@@ -25,29 +28,29 @@ beforeAll(async () => {
 
 afterAll(() => cluster?.stop());
 
-async function prepare(namespace: string): Promise<ChartRelease> {
-  const release = await ChartRelease.prepare(cluster.api, namespace);
+async function prepare(namespace: string): Promise<TemplatedEtcd> {
+  const release = await TemplatedEtcd.prepare(cluster.api, namespace, getAddress);
   onTestFinished(() => release.stop());
   onTestFinished(() => cluster.removeGuards(namespace));
   return release;
 }
 
-const getPodsPath = ({ namespace }: ChartRelease) => `/api/v1/namespaces/${namespace}/pods`;
-const getGuardPath = ({ namespace }: ChartRelease) =>
+const getPodsPath = ({ namespace }: TemplatedEtcd) => `/api/v1/namespaces/${namespace}/pods`;
+const getGuardPath = ({ namespace }: TemplatedEtcd) =>
   `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`;
 
-async function waitForGuard(release: ChartRelease, expected: object): Promise<void> {
+async function waitForGuard(release: TemplatedEtcd, expected: object): Promise<void> {
   await expect.poll(() => cluster.api.admin.get(getGuardPath(release)), POLL).toMatchObject(expected);
 }
 
 /** Returns the message of a condition, or null if the status lacks it. */
-async function readCondition(release: ChartRelease, type: string): Promise<string | null> {
+async function readCondition(release: TemplatedEtcd, type: string): Promise<string | null> {
   const { conditions } = conditionList.parse((await cluster.api.admin.get(getGuardPath(release))).status);
   return conditions.find((condition) => condition.type === type)?.message ?? null;
 }
 
 /** Waits until the controller has only up-to-date pods, and this many. */
-async function waitForRollout({ namespace }: ChartRelease, replicas: number): Promise<void> {
+async function waitForRollout({ namespace }: TemplatedEtcd, replicas: number): Promise<void> {
   const path = `/apis/apps/v1/namespaces/${namespace}/statefulsets/etcd`;
   const observedGeneration = withGeneration.parse(await cluster.api.admin.get(path)).metadata.generation;
   const status = { observedGeneration, replicas, updatedReplicas: replicas, readyReplicas: replicas };
@@ -55,18 +58,18 @@ async function waitForRollout({ namespace }: ChartRelease, replicas: number): Pr
 }
 
 /** Returns `allowed` or the denial, for a dry run. */
-function tryDelete(release: ChartRelease, pod: string): Promise<string> {
+function tryDelete(release: TemplatedEtcd, pod: string): Promise<string> {
   return cluster.api.admin.delete(`${getPodsPath(release)}/${pod}`, { dryRun: ['All'] }).then(() => 'allowed', String);
 }
 
 /** Runs etcdctl against the first member, and returns its output. Rejects if it fails. */
-async function runEtcdctl(release: ChartRelease, command: string): Promise<string> {
-  const args = [`--endpoints=${release.getClientUrl('etcd-0')}`, ...command.split(' ')];
+async function runEtcdctl(release: TemplatedEtcd, command: string): Promise<string> {
+  const args = [`--endpoints=${release.getHost('etcd-0')}:2379`, ...command.split(' ')];
   return (await execa(requireBinary('etcdctl'), args, { extendEnv: false, env: etcdEnvironment() })).stdout;
 }
 
 /** Creates the finished pod that `helm test` leaves behind. */
-async function leaveTestPod(release: ChartRelease, labels: Readonly<Record<string, string>>): Promise<void> {
+async function leaveTestPod(release: TemplatedEtcd, labels: Readonly<Record<string, string>>): Promise<void> {
   const containers = [{ name: 'test', image: 'etcd:test', command: ['etcdctl', 'endpoint', 'health'] }];
   const spec = { nodeName: 'elsewhere', restartPolicy: 'Never', containers };
   await cluster.api.admin.create(getPodsPath(release), { metadata: { name: 'etcd-test', labels }, spec });
@@ -105,7 +108,7 @@ describe('a pod that helm test has left', { timeout: 300_000 }, () => {
 });
 
 /** Scales up, and keeps the restarted first pod from running until the returned function is called. */
-async function scaleUp(release: ChartRelease): Promise<() => void> {
+async function scaleUp(release: TemplatedEtcd): Promise<() => void> {
   await release.apply({ replicas: 1 });
   await waitForGuard(release, { status: { health: '1/1' } });
   await runEtcdctl(release, 'put key value');
@@ -121,7 +124,7 @@ async function scaleUp(release: ChartRelease): Promise<() => void> {
 }
 
 /** Waits until only the first member is left, and returns the value that was stored before the scale-up. */
-async function readAfterScaleBack(release: ChartRelease): Promise<string> {
+async function readAfterScaleBack(release: TemplatedEtcd): Promise<string> {
   await waitForRollout(release, 1);
   await waitForGuard(release, { spec: { policy: { quorum: 'Warn' } }, status: { health: '1/1' } });
   return until('a read from the first member', () => runEtcdctl(release, 'get key --print-value-only'));
@@ -146,24 +149,25 @@ describe('one member that is scaled to five in a chart that can’t add members'
   });
 });
 
-async function enableAuthentication(release: ChartRelease): Promise<void> {
+async function enableAuthentication(release: TemplatedEtcd): Promise<void> {
   for (const command of ['user add root:secret', 'role add root', 'user grant-role root root', 'auth enable']) {
     await runEtcdctl(release, command);
   }
 }
 
-/** Runs the commands of the section that the message links to. */
-async function followAdvice({ namespace }: ChartRelease, message: string): Promise<void> {
+/** Runs the numbered steps of the section that the message links to. */
+async function followAdvice({ namespace }: TemplatedEtcd, message: string): Promise<void> {
   const [, page = '', anchor = ''] = /(docs\/[\w-]+\.md)#([\w-]+)/.exec(message) ?? [];
   const sections = (await readFile(join(ROOT, page), 'utf8')).split(/^#+ /m);
   const section = sections.find((text) => text.toLowerCase().startsWith(`${anchor.replaceAll('-', ' ')}\n`)) ?? '';
-  const commands = Array.from(section.matchAll(/```sh [\w-]+\n(.*?)```/gs), ([, block]) => block).join('');
+  const commands = Array.from(section.matchAll(/ ```sh [\w-]+\n(.*?)```/gs), ([, block]) => block).join('');
+  expect(commands).not.toBe('');
   const script = commands
     .replaceAll(/\bNS\b/g, namespace)
     .replaceAll(/\bNAME\b/g, 'etcd')
     .replace('PASSWORD', 'secret');
   const env = { KUBECONFIG: cluster.api.kubeconfig, PATH: `${cluster.api.binaries}:${process.env['PATH']}` };
-  await execa('bash', ['-ec', script], { env });
+  await runInShell(script, { env });
 }
 
 describe('authentication that was turned on by hand', { timeout: 300_000 }, () => {

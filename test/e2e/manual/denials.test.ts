@@ -5,6 +5,7 @@ import { readPage } from '../../harness/docs/pages.ts';
 import { RunbookShell } from '../../harness/docs/runbook-shell.ts';
 import { addMember, readMemberList } from '../../harness/etcd/member-list.ts';
 import { AutoProtected, DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';
+import { allocateAddresses } from '../../harness/kubernetes/pod-processes.ts';
 import { until } from '../../harness/processes/until.ts';
 import { requireBinary } from '../../harness/programs/require-binary.ts';
 import { MISSING_IMAGE, TemplatedEtcd, type Template } from '../../harness/workloads/templated-etcd.ts';
@@ -14,6 +15,7 @@ import { MISSING_IMAGE, TemplatedEtcd, type Template } from '../../harness/workl
 const POLL = { timeout: 90_000, interval: 300 };
 const ONLY_MEMBER: Template = { replicas: 1, volumes: 'emptyDirs' };
 const THREE_MEMBERS: Template = { replicas: 3, volumes: 'claims' };
+const getAddress = allocateAddresses('127.0.114');
 
 let cluster: AutoProtected;
 let shell: RunbookShell;
@@ -76,7 +78,7 @@ function readInlineCommand(pattern: RegExp, values: Readonly<Record<string, stri
 }
 
 async function install(namespace: string, template: Template): Promise<void> {
-  const installed = await TemplatedEtcd.prepare(cluster.api, namespace);
+  const installed = await TemplatedEtcd.prepare(cluster.api, namespace, getAddress);
   etcd = installed;
   onTestFinished(() => installed.stop());
   await etcd.apply(template);
@@ -197,7 +199,7 @@ test.each(['webhook', 'policy'])(
 
     await expect.poll(async () => (await readGuard()).status?.['leader'], POLL).toBeUndefined();
     const ofClaim = await waitForDenial('pvc data-etcd-1', 'belongs to a removed member');
-    await run(/kubectl annotate [^"]+"REASON"/.exec(ofClaim)?.[0] ?? 'false');
+    await run(/kubectl annotate .*?-until=(?:"[^"]+"|\S+)/.exec(ofClaim)?.[0] ?? 'false');
     await run(readInlineCommand(/^kubectl delete pvc/, { PVC: 'data-etcd-1' }));
 
     const ofPod = await waitForDenial('pod etcd-1', 'belongs to a removed member');

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import type { KubeApiserver } from './kube-apiserver.ts';
 import { KubeError, type KubeClient, type KubeObject } from './kube-client.ts';
-import type { KubeletOptions } from './kubelet.ts';
+import type { RunningPod } from './kubelet.ts';
 import { ManagedProcess } from '../processes/managed-process.ts';
 import { requirePlatform } from '../programs/platform.ts';
 import { createTemporaryDirectory } from '../processes/reaper.ts';
@@ -67,7 +67,7 @@ export function allocateAddresses(network: string): PodProcessesOptions['getAddr
 export function createCommandRunner(
   api: KubeApiserver,
   { getAddress, claimsDirectory, image = {} }: PodProcessesOptions,
-): KubeletOptions['run'] {
+): (pod: KubeObject) => Promise<RunningPod & { readonly process: ManagedProcess }> {
   requirePlatform('linux');
   return async (pod) => {
     const { name, namespace = '' } = pod.metadata;
@@ -98,6 +98,7 @@ export function createCommandRunner(
     });
     return {
       podIP,
+      process: started,
       exit: started.exit,
       async stop(graceMs) {
         await started.stop(graceMs);

@@ -1,10 +1,12 @@
+import { join } from 'node:path';
 import { z } from 'zod';
 import { bindClaim } from '../kubernetes/claims.ts';
 import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import type { KubeObject } from '../kubernetes/kube-client.ts';
 import { ImagePullError, startKubelet, type KubeletOptions } from '../kubernetes/kubelet.ts';
-import { allocateAddresses, createCommandRunner } from '../kubernetes/pod-processes.ts';
+import { createCommandRunner, type PodProcessesOptions } from '../kubernetes/pod-processes.ts';
 import { CertificateAuthority } from '../network/certificates.ts';
+import type { ManagedProcess } from '../processes/managed-process.ts';
 import { createTemporaryDirectory } from '../processes/reaper.ts';
 
 export const IMAGE = 'etcd:test';
@@ -15,36 +17,49 @@ const LABELS = { app: 'etcd' };
 const CLAIM_SPEC = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
 const TLS_FLAGS = '--client-cert-auth --trusted-ca-file=/pki/ca.crt --cert-file=/pki/tls.crt --key-file=/pki/tls.key';
 const images = z.object({ containers: z.tuple([z.object({ image: z.string() })]) });
-const getAddress = allocateAddresses('127.0.114');
+
+type GetAddress = PodProcessesOptions['getAddress'];
 
 export interface Template {
   readonly replicas: number;
-  readonly volumes: 'claims' | 'emptyDirs';
+  /** By default, `claims`. */
+  readonly volumes?: 'claims' | 'emptyDirs';
   readonly podManagementPolicy?: 'Parallel' | 'OrderedReady';
   readonly updateStrategy?: 'RollingUpdate' | 'OnDelete';
   readonly initialClusterState?: 'new' | 'existing';
+  /** More labels of the pods. */
+  readonly podLabels?: Readonly<Record<string, string>>;
   readonly image?: string;
+  /** The directory with the etcd to run. By default, etcd comes from the PATH. */
+  readonly binaries?: string;
   readonly hasInitContainer?: true;
   readonly hasClientTls?: true;
 }
 
 /**
  * A StatefulSet `etcd` whose pod template alone configures its members. It has a namespace and a node of its own, both
- * with the same name. Needs the StatefulSet controller.
+ * with the same name. As in a simple chart, `--initial-cluster` follows the number of replicas, and nothing runs
+ * `member add`. Needs the StatefulSet controller.
  */
 export class TemplatedEtcd {
   readonly namespace: string;
+  /** The last process of each pod. */
+  readonly processes = new Map<string, ManagedProcess>();
+  /** A pod of this name is started only once the promise has resolved, as if its image were being pulled. */
+  readonly delays = new Map<string, Promise<unknown>>();
   readonly #api: KubeApiserver;
+  readonly #getAddress: GetAddress;
   readonly #cleanups: (() => Promise<unknown>)[] = [];
 
-  private constructor(api: KubeApiserver, namespace: string) {
+  private constructor(api: KubeApiserver, namespace: string, getAddress: GetAddress) {
     this.#api = api;
+    this.#getAddress = getAddress;
     this.namespace = namespace;
   }
 
   /** Creates the namespace, the Service, the Secret for TLS and the node. `apply` then creates the StatefulSet. */
-  static async prepare(api: KubeApiserver, namespace: string): Promise<TemplatedEtcd> {
-    const etcd = new TemplatedEtcd(api, namespace);
+  static async prepare(api: KubeApiserver, namespace: string, getAddress: GetAddress): Promise<TemplatedEtcd> {
+    const etcd = new TemplatedEtcd(api, namespace, getAddress);
     await etcd.#createObjects();
     const directory = await createTemporaryDirectory('claims');
     const run = etcd.#createRunner(directory.path);
@@ -56,6 +71,7 @@ export class TemplatedEtcd {
     return etcd;
   }
 
+  /** Creates or changes the StatefulSet. Rejects if that is denied. */
   async apply(template: Template): Promise<void> {
     const { replicas, volumes, podManagementPolicy = 'Parallel', updateStrategy = 'RollingUpdate' } = template;
     await this.#api.apply({
@@ -68,14 +84,17 @@ export class TemplatedEtcd {
         podManagementPolicy,
         updateStrategy: { type: updateStrategy },
         selector: { matchLabels: LABELS },
-        template: { metadata: { labels: LABELS }, spec: { nodeName: this.namespace, ...buildPodSpec(template) } },
-        ...(volumes === 'claims' && { volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: CLAIM_SPEC }] }),
+        template: {
+          metadata: { labels: { ...LABELS, ...template.podLabels } },
+          spec: { nodeName: this.namespace, ...buildPodSpec(template) },
+        },
+        ...(volumes !== 'emptyDirs' && { volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: CLAIM_SPEC }] }),
       },
     });
   }
 
   getHost(pod: string): string {
-    return getAddress(this.namespace, pod);
+    return this.#getAddress(this.namespace, pod);
   }
 
   async stop(): Promise<void> {
@@ -95,12 +114,15 @@ export class TemplatedEtcd {
   }
 
   #createRunner(claimsDirectory: string): KubeletOptions['run'] {
-    const run = createCommandRunner(this.#api, { getAddress, claimsDirectory });
+    const run = createCommandRunner(this.#api, { getAddress: this.#getAddress, claimsDirectory });
     return async (pod: KubeObject) => {
+      await this.delays.get(pod.metadata.name);
       if (images.parse(pod.spec).containers[0].image === MISSING_IMAGE) throw new ImagePullError();
       const claims = await this.#api.admin.list(`/api/v1/namespaces/${this.namespace}/persistentvolumeclaims`);
       for (const claim of claims) await bindClaim(this.#api, claim);
-      return run(pod);
+      const running = await run(pod);
+      this.processes.set(pod.metadata.name, running.process);
+      return running;
     };
   }
 }
@@ -113,7 +135,7 @@ function buildPodSpec(template: Template) {
   const container = {
     name: 'etcd',
     image,
-    command: ['etcd'],
+    command: [join(template.binaries ?? '', 'etcd')],
     args: [
       '--name=$(POD_NAME)',
       '--data-dir=/data/etcd',
