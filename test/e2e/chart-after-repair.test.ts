@@ -1,6 +1,5 @@
 // Repairs change etcd's StatefulSet with kubectl. These tests upgrade etcd's chart afterwards. No etcd runs in the pods.
 import type { V1StatefulSet } from '@kubernetes/client-node';
-import { execa } from 'execa';
 import assert from 'node:assert/strict';
 import { delimiter } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,6 +11,7 @@ import { formatRecovery } from '../../src/restore/plan/recovery-steps.ts';
 import { findPrintedBlocks } from '../cluster/driver/terminal.ts';
 import { fillIn, readBlock, type BlockId } from '../harness/docs/blocks.ts';
 import { readPage } from '../harness/docs/pages.ts';
+import { runInShell } from '../harness/docs/shell.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { findHelmBinary, HELM_MAJORS, type HelmMajor } from '../harness/programs/helm.ts';
@@ -42,7 +42,7 @@ afterAll(async () => {
 async function paste(commands: string): Promise<string> {
   const PATH = [api.binaries, process.env['PATH']].join(delimiter);
   const env = { PATH, HOME: home.path, KUBECONFIG: api.kubeconfig };
-  const { stdout } = await execa('bash', ['-ec', commands], { cwd: home.path, extendEnv: false, env });
+  const { stdout } = await runInShell(commands, { cwd: home.path, extendEnv: false, env });
   return stdout;
 }
 

@@ -71,7 +71,7 @@ async function writeChart(path: string): Promise<void> {
 
 /** Stops at the first command that fails. Does not throw. */
 async function paste(commands: string): Promise<CommandResult> {
-  return shell.run(`set -e; helm() { '${await findHelmBinary()}' "$@"; }\n${commands}`, '');
+  return shell.run(`helm() { '${await findHelmBinary()}' "$@"; }\n${commands}`, '');
 }
 
 async function run(commands: string): Promise<string> {

@@ -19,6 +19,7 @@ import { readBlock } from '../harness/docs/blocks.ts';
 import { readInlineCode } from '../harness/docs/inline-code.ts';
 import { Checkout } from '../harness/installations/checkout.ts';
 import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
+import { runInShell } from '../harness/docs/shell.ts';
 import { InstalledGuard } from '../harness/installations/installed-guard.ts';
 import { casesOnce, testOnce } from '../harness/runner/once.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
@@ -155,7 +156,7 @@ describe('an installation', () => {
   async function paste(commands: string): Promise<string> {
     const tools = `docker() { echo "docker $*"; }; kind() { echo "kind $*"; }
       helm() { "$HELM" "$@"; }; kubectl() { "$KUBECTL" "$@"; }`;
-    const { stdout } = await execa('bash', ['-ec', `${tools}\n${commands}`], {
+    const { stdout } = await runInShell(`${tools}\n${commands}`, {
       cwd: join(directory.path, 'checkout'),
       env: {
         KUBECONFIG: cluster.api.kubeconfig,

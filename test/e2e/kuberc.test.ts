@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { RestoreKubectl } from '../../src/restore/io/kubectl.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
+import { runInShell } from '../harness/docs/shell.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
@@ -57,7 +58,7 @@ function getEnvironment() {
 /** Runs commands in the user's shell, and throws if one fails. */
 async function paste(commands: string): Promise<string> {
   const options = { cwd: ROOT, extendEnv: false, env: getEnvironment(), input: '' };
-  return (await execa('bash', ['-ec', commands], options)).stdout;
+  return (await runInShell(commands, options)).stdout;
 }
 
 const install = () => paste(`kubectl apply -k ${directory} --force-conflicts`);

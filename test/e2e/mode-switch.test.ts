@@ -12,6 +12,7 @@ import { RELEASES } from '../harness/programs/releases.ts';
 import { testNightly } from '../harness/runner/once.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
+import { runInShell } from '../harness/docs/shell.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
@@ -146,8 +147,7 @@ test('the commands of docs/audit-mode.md for kustomize switch to audit mode and 
   await writeFile(join(checkout.path, 'local/kustomization.yaml'), stringify(kustomization));
 
   const env = { KUBECONFIG: api.kubeconfig, PATH: [dirname(kubectl), process.env['PATH']].join(delimiter) };
-  const paste = async (commands: string) =>
-    (await execa('bash', ['-ec', commands], { cwd: checkout.path, env })).stdout;
+  const paste = async (commands: string) => (await runInShell(commands, { cwd: checkout.path, env })).stdout;
   const readAdmission = async () => {
     const kinds = 'validatingwebhookconfigurations,validatingadmissionpolicies,validatingadmissionpolicybindings';
     return paste(`kubectl get ${kinds} -o jsonpath='{range .items[*]}{.metadata.name} {.spec}{.webhooks}{"\\n"}{end}'`);

@@ -1,10 +1,10 @@
-import { execa } from 'execa';
 import { delimiter, dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
 import { readInlineCode } from '../harness/docs/inline-code.ts';
+import { runInShell } from '../harness/docs/shell.ts';
 import { DELETION_PROTECTION, FAIL_FOR_ETCD, installChart } from '../harness/installations/auto-protected.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
@@ -33,7 +33,7 @@ async function paste(commands: string): Promise<string> {
   const programs = [await findHelmBinary(), requireBinary('kubectl', api.binaries)];
   const PATH = [...programs.map((program) => dirname(program)), process.env['PATH']].join(delimiter);
   const env = { PATH, KUBECONFIG: api.kubeconfig, HOME: home.path };
-  const { stdout } = await execa('bash', ['-ec', commands], { cwd: ROOT, env });
+  const { stdout } = await runInShell(commands, { cwd: ROOT, env });
   return stdout;
 }
 

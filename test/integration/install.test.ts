@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
 import { readBlock } from '../harness/docs/blocks.ts';
+import { runInShell } from '../harness/docs/shell.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 
@@ -69,7 +70,7 @@ test(
   "the manual's command installs both commands from a checkout",
   async () => {
     const [env, cwd] = await Promise.all([createUser(), createRepository()]);
-    await execa('bash', ['-ec', readBlock('docs/command-line.md:install')], { cwd, env });
+    await runInShell(readBlock('docs/command-line.md:install'), { cwd, env });
     await expectInstalled(env);
     expect(await realpath(join(env.HOME, 'bin/etcd-guard'))).toBe(await realpath(join(cwd, 'dist/main.js')));
   },
@@ -81,7 +82,7 @@ test(
   async () => {
     const [env, repository] = await Promise.all([createUser(), createRepository()]);
     const commands = readBlock('docs/command-line.md:install-from-git', { URL: `file://${repository}` });
-    await execa('bash', ['-ec', commands], { cwd: env.HOME, env });
+    await runInShell(commands, { cwd: env.HOME, env });
     await rm(repository, { recursive: true });
     await expectInstalled(env);
     expect(await readdir(join(env.HOME, 'lib/node_modules/etcd-guard/node_modules'))).not.toContain('rolldown');

@@ -1,8 +1,8 @@
 // test/cluster/nodes shows what the taint does to the pods of a lost node.
 import type { V1Node } from '@kubernetes/client-node';
-import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readBlock, type BlockId } from '../../harness/docs/blocks.ts';
+import { runInShell } from '../../harness/docs/shell.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../../harness/processes/reaper.ts';
 
@@ -21,7 +21,7 @@ afterAll(async () => {
 
 async function follow(block: BlockId): Promise<void> {
   const env = { PATH: `${api.binaries}:${process.env['PATH']}`, HOME: home.path, KUBECONFIG: api.kubeconfig };
-  await execa('bash', ['-ec', readBlock(block, { NODE: 'lost' })], { extendEnv: false, env });
+  await runInShell(readBlock(block, { NODE: 'lost' }), { extendEnv: false, env });
 }
 
 async function listTaints(): Promise<readonly string[]> {

@@ -1,10 +1,10 @@
-import { execa } from 'execa';
 import { chmod, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import type { CommandResult, EtcdCluster } from '../etcd/etcd-cluster.ts';
 import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
 import { requireBinary } from '../programs/require-binary.ts';
+import { runInShell } from './shell.ts';
 
 /**
  * Wraps the real kubectl, and imitates the commands that need a kubelet. `exec` runs on this machine, also for
@@ -55,10 +55,10 @@ export class RunbookShell {
     });
   }
 
-  /** Runs a command with `pipefail`. `log` is what `kubectl logs` prints. Does not throw. */
+  /** Runs commands up to the first that fails. `log` is what `kubectl logs` prints. Does not throw. */
   async run(command: string, log: string): Promise<CommandResult> {
     await writeFile(this.#log, log);
-    const result = await execa('bash', ['-o', 'pipefail', '-c', command], {
+    const result = await runInShell(command, {
       reject: false,
       extendEnv: false,
       env: this.#environment,

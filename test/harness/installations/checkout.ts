@@ -1,4 +1,3 @@
-import { execa } from 'execa';
 import { cp, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { ROOT } from '../../deploy/manifests.ts';
@@ -7,6 +6,7 @@ import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
 import { requireBinary } from '../programs/require-binary.ts';
 import { GUARD_USER } from './guarded-cluster.ts';
+import { runInShell } from '../docs/shell.ts';
 
 /** No kubelet runs the pod, so `exec` starts the program here. As in the pod, it has only its service account, and no PATH. */
 const KUBECTL = `#!/usr/bin/env bash
@@ -100,7 +100,7 @@ export class Checkout {
 
   #run(commands: string) {
     const options = { cwd: this.path, env: this.environment, input: '', reject: false };
-    return execa('bash', ['-eo', 'pipefail', '-c', commands], options);
+    return runInShell(commands, options);
   }
 }
 

@@ -9,6 +9,7 @@ import { unpackEarlierTree } from '../programs/earlier-program.ts';
 import { LASTING_LEADER, startEtcdCluster, type EtcdCluster } from '../etcd/etcd-cluster.ts';
 import { findHelmBinary } from '../programs/helm.ts';
 import { readBlock } from '../docs/blocks.ts';
+import { runInShell } from '../docs/shell.ts';
 import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import { findFreePort } from '../network/loopback.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
@@ -138,5 +139,5 @@ async function unpackChart({ path }: TemporaryDirectory, revision: string): Prom
 async function pasteHelm({ kubeconfig }: KubeApiserver, home: TemporaryDirectory, commands: string): Promise<void> {
   const script = `helm() { "$HELM" "$@"; }\n${commands.replaceAll(' --wait', '')}`;
   const env = { KUBECONFIG: kubeconfig, HOME: home.path, HELM: await findHelmBinary(), tag: 'new' };
-  await execa('bash', ['-ec', script], { cwd: ROOT, env });
+  await runInShell(script, { cwd: ROOT, env });
 }
