@@ -11,8 +11,6 @@ export interface MemberSetup {
   readonly customOwner?: { readonly kind: string; readonly name: string };
   /** Set if etcd runs with `--force-new-cluster`, which drops all other members at each start. */
   readonly forcesNewCluster?: true;
-  /** The claims that hold the member's data directory and WAL. Empty unless both are known to be on a claim. */
-  readonly claims: readonly string[];
   /** What etcdctl needs to reach the member from inside its container. */
   readonly etcdctl: {
     /** The flags for the address and TLS. Null if the pod does not show etcd's settings. */
@@ -20,16 +18,6 @@ export interface MemberSetup {
     /** True if the container's environment names a user already. */
     readonly hasUser: boolean;
   };
-  /**
-   * The steps that let the member rejoin with an empty data directory. Null if the steps are unknown. Also null if the
-   * member needs a step that is not listed here, such as an edit of etcd's command line.
-   */
-  readonly rejoin: {
-    /** False if the image's start script runs `member add` itself. */
-    readonly needsMemberAdd: boolean;
-    /** True if `ETCD_INITIAL_CLUSTER_STATE=existing` has to be set in the container's environment. */
-    readonly needsStateVariable: boolean;
-  } | null;
 }
 
 /**

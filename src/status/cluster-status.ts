@@ -190,7 +190,7 @@ function buildConditions(
   const { status, reason, message } = Accepted;
   const statesByType: Readonly<Record<(typeof CONDITION_TYPES)[number], ConditionState | null>> = {
     ...extras,
-    DataKept: extras.DataKept ?? buildDataKeptCondition(cluster.pods ?? []),
+    DataKept: extras.DataKept ?? buildDataKeptCondition(cluster),
     Accepted: { status, reason, message },
     ...('failure' in cluster
       ? {

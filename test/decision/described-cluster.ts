@@ -301,9 +301,7 @@ function buildSetup(words: Words, name: string): MemberSetup {
     container: 'etcd',
     statefulSet: words.has('barePods') ? null : 'etcd',
     ...(words.isListed('forced', name) && { forcesNewCluster: true as const }),
-    claims: [`data-${name}`],
     etcdctl: { flags: [], hasUser: false },
-    rejoin: { needsMemberAdd: true, needsStateVariable: false },
   };
 }
 

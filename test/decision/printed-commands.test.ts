@@ -4,12 +4,10 @@ import { describe, expect, test } from 'vitest';
 import { getClusterView } from '../../src/decision/decide.ts';
 import { formatEtcdctl } from '../../src/decision/messages/etcdctl.ts';
 import { REPAIR_ANCHORS, REPLACEMENT_ANCHORS } from '../../src/decision/messages/repair-page.ts';
-import { buildReplaceAdvice } from '../../src/decision/messages/replace-member.ts';
+import { buildReplaceAdvice } from '../../src/decision/messages/replace-command.ts';
 import type { Guard } from '../../src/decision/situation.ts';
 import { guardSpec } from '../../src/kubernetes/guards/guard-resource-schema.ts';
 import { getPodFacts, toLivePod } from '../../src/kubernetes/members/live-pod.ts';
-import { getTemplateUpdate } from '../../src/kubernetes/members/stateful-set.ts';
-import { parseStatefulSet } from '../../src/objects/kinds.ts';
 import { parsePod } from '../../src/objects/pod.ts';
 import { podObject } from '../fakes/kubernetes-objects.ts';
 import { buildCluster } from './described-cluster.ts';
@@ -32,18 +30,14 @@ interface Setup {
   readonly container?: object;
   readonly guard?: Partial<Guard>;
   readonly ownerKind?: string;
-  readonly statefulSet?: object | null;
-  /** The claim's name, instead of one from a volumeClaimTemplate. `POD` stands for the pod's name. */
-  readonly claim?: string;
   /** The state of etcd, in the words of dsl.ts. */
   readonly state?: string;
 }
 
 /** Returns the setup that the guard reads from such a pod. */
-function readSetup(name: string, { env, container, ownerKind, claim }: Setup) {
+function readSetup(name: string, { env, container, ownerKind }: Setup) {
   const variables = {
     POD: name,
-    ETCD_DATA_DIR: '/data/etcd',
     ETCD_LISTEN_CLIENT_URLS: 'http://0.0.0.0:2379',
     ...env,
   };
@@ -51,14 +45,9 @@ function readSetup(name: string, { env, container, ownerKind, claim }: Setup) {
     name: 'server',
     command: ['etcd'],
     env: Object.entries(variables).map(([key, value]) => ({ name: key, value })),
-    volumeMounts: ['data', 'wal'].map((volume) => ({ name: volume, mountPath: `/${volume}` })),
     ...container,
   };
-  const volumes = ['data', 'wal'].map((volume) => ({
-    name: volume,
-    persistentVolumeClaim: { claimName: claim?.replace('POD', name) ?? `${volume}-${name}` },
-  }));
-  const spec = { containers: [{ name: 'proxy' }, etcd], volumes };
+  const spec = { containers: [{ name: 'proxy' }, etcd] };
   const options = { spec, owner: 'db', ...(ownerKind && { ownerKind }) };
   const pod = toLivePod(parsePod(podObject(name, options)));
   const setup = pod && getPodFacts(pod, SPEC).setup;
@@ -77,24 +66,9 @@ function buildSituation(setup: Setup) {
   };
 }
 
-function withStrategy(updateStrategy: object) {
-  return { spec: { updateStrategy } };
-}
-
 function adviseReplacing(setup: Setup) {
   const situation = buildSituation(setup);
-  const view = getClusterView(situation);
-  const member = view?.members.find(({ name }) => name === 'c');
-  const statefulSet =
-    setup.statefulSet === null
-      ? null
-      : parseStatefulSet({
-          metadata: { name: 'db' },
-          ...withStrategy({ rollingUpdate: { partition: 0 } }),
-          ...setup.statefulSet,
-        });
-  const templateUpdate = statefulSet === null ? undefined : getTemplateUpdate(statefulSet);
-  return buildReplaceAdvice('replace it', member, { situation, view, templateUpdate });
+  return buildReplaceAdvice('replace it', 'c', { situation, view: getClusterView(situation) });
 }
 
 /** Prints each call with `|` between its arguments. A Secret's key holds its own address, and a blank. */
@@ -192,100 +166,38 @@ describe('etcdctl', () => {
   });
 });
 
-describe('the printed command that replaces a member', () => {
-  const REMOVE = '-n|default|exec|a|-c|server|--|etcdctl|member|remove|c0';
-  const CLAIM = '-n|default|delete|pvc|data-c|--wait=false';
-  const ADD = '-n|default|exec|a|-c|server|--|etcdctl|member|add|c|--peer-urls=http://c:2380';
-  const STATE = '-n|default|set|env|statefulset/db|-c|server|ETCD_INITIAL_CLUSTER_STATE=existing';
-  const POD = '-n|default|delete|pod|c|--now|--ignore-not-found|--wait=false';
-  const HOLD =
-    '-n|default|patch|statefulset/db|-p|{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}';
-  const BITNAMI = { image: 'bitnami/etcd:3.6.4', command: [] };
-  const NEW = { ETCD_INITIAL_CLUSTER_STATE: 'new' };
+describe('the command that replaces a member', () => {
+  const COMMAND = 'etcd-guard replace c -n default';
 
-  test.each<[string, Setup, readonly string[]]>([
-    [
-      'starts no rollout, and replaces the outdated pod before its PVC',
-      { env: NEW },
-      [HOLD, STATE, REMOVE, POD, CLAIM, POD, ADD],
-    ],
-    [
-      'leaves the template alone when it already has the state existing',
-      { container: { command: ['etcd', '--initial-cluster-state=existing'] } },
-      [REMOVE, CLAIM, POD, ADD],
-    ],
-    [
-      'needs no partition if the strategy has none',
-      { statefulSet: withStrategy({ type: 'RollingUpdate' }) },
-      [HOLD, STATE, REMOVE, POD, CLAIM, POD, ADD],
-    ],
-    [
-      'deletes the PVC of the WAL, too',
-      { env: { ETCD_WAL_DIR: '/wal/etcd' } },
-      [HOLD, STATE, REMOVE, POD, CLAIM.replace('data-c', 'data-c|wal-c'), POD, ADD],
-    ],
-    ["leaves member add to Bitnami's script", { container: BITNAMI }, [REMOVE, CLAIM, POD]],
-    [
-      'recognises Bitnami’s script in a renamed image',
-      { container: { image: 'mine', command: [] }, env: { ETCD_ON_K8S: 'yes' } },
-      [REMOVE, CLAIM, POD],
-    ],
-    [
-      'sets the state when an older Bitnami chart has one',
-      { container: BITNAMI, env: NEW },
-      [HOLD, STATE, REMOVE, CLAIM, POD],
-    ],
-  ])('%s', async (_, setup, calls) => {
-    expect(await paste(adviseReplacing(setup)[1])).toEqual(calls);
+  test.each<[string, Setup]>([
+    ['a follower', {}],
+    ['the leader', { state: 'voters=(a,b,c*)' }],
+    ['a member that is down', { state: 'voters=(a*,b,c) silent=(c)' }],
+    ['a member whose state is a flag', { container: { command: ['etcd', '--initial-cluster-state=new'] } }],
+  ])('is printed for %s, with where it runs and how to install it', (_, setup) => {
+    expect(adviseReplacing(setup)).toEqual([
+      expect.stringMatching(/^replace it: run .*your own machine.*docs\/command-line\.md#install/),
+      COMMAND,
+    ]);
+  });
+
+  test.each(['b', 'c', 'a,b,c'])('follows a snapshot while the PVCs of %s are being deleted', (pods) => {
+    expect(adviseReplacing({ state: `voters=(a*,b,c) losing=(${pods})` })).toEqual([
+      expect.stringMatching(/save a snapshot .*, then run/),
+      COMMAND,
+    ]);
   });
 
   test.each<[string, Setup]>([
-    ['the state is a flag', { container: { command: ['etcd', '--initial-cluster-state=new'] } }],
-    ['a config file has the settings', { env: { ETCD_CONFIG_FILE: '/etcd.yaml' } }],
-    ['a script manages members', { container: { command: ['sh', '-c', 'etcdctl member add $POD; exec etcd'] } }],
-    ['an unknown program starts etcd', { container: { command: ['/start.sh'] } }],
-    ['its StatefulSet was not read', { statefulSet: null }],
-    ['a partition keeps the old template', { statefulSet: withStrategy({ rollingUpdate: { partition: 3 } }) }],
-    ['all pods would be recreated', { statefulSet: withStrategy({ type: 'Recreate' }) }],
-    [
-      'an operator owns the StatefulSet',
-      {
-        statefulSet: {
-          metadata: {
-            name: 'db',
-            ownerReferences: [{ apiVersion: 'example.com/v1', kind: 'Etcd', name: 'db', uid: '1' }],
-          },
-        },
-      },
-    ],
-    ['an operator owns the pod', { ownerKind: 'EtcdMember' }],
-    ['the data is not on a PVC', { env: { ETCD_DATA_DIR: '/tmp/etcd' } }],
-    ['all members share the PVC', { claim: 'shared' }],
-    ['no volumeClaimTemplate would recreate the PVC', { claim: 'POD-data' }],
+    ['no StatefulSet owns the pod', { ownerKind: 'ReplicaSet' }],
+    ['the EtcdGuard comes from a file', { guard: { podsFrom: 'addresses' } }],
+    ['the pod is a stand-in', { guard: { membersRunOnNodes: true } }],
+    ['etcd has two voters', { state: 'voters=(a*,c)' }],
+    ['etcd has a learner', { state: 'voters=(a*,b,c) learners=(d)' }],
+    ['etcd has no leader', { state: 'voters=(a,b,c)' }],
     ['another member is down', { state: 'voters=(a*,b,c,d,e) silent=(e)' }],
-    ["another member's PVC is being deleted", { state: 'voters=(a*,b,c,d,e) losing=(e)' }],
-  ])('is replaced by a link to the docs when %s', (_, setup) => {
+  ])('gives way to a link to the docs when %s', (_, setup) => {
     expect(adviseReplacing(setup)).toEqual(LINK);
-  });
-
-  test('says how to set the update strategy back, if it changes that', () => {
-    expect(adviseReplacing({ env: NEW })[0]).toMatch(
-      /OnDelete.*#resume-rolling-updates.*#update-the-chart-or-the-manifests/,
-    );
-    expect(adviseReplacing({ env: { ETCD_INITIAL_CLUSTER_STATE: 'existing' } })[0]).toBe('replace it');
-  });
-
-  test("says why Bitnami's image allows no pause", () => {
-    expect(adviseReplacing({ container: BITNAMI })[0]).toMatch(/don't split the line.* old volume/);
-  });
-
-  test('deletes a PVC for the WAL that is mounted inside the data directory', () => {
-    const volumeMounts = [
-      { name: 'data', mountPath: '/data' },
-      { name: 'wal', mountPath: '/data/etcd/member/wal' },
-    ];
-    const [, command] = adviseReplacing({ container: { volumeMounts } });
-    expect(command).toContain(' delete pvc data-c wal-c ');
   });
 });
 

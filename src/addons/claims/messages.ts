@@ -13,7 +13,7 @@ import {
 } from '../../decision/rules/break-glass.ts';
 import { RESTORE_ADVICE, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { describeRemovedMember, formatStartEmptyStep } from '../../decision/messages/removed-member.ts';
-import { buildReplaceAdvice, pointToReplacement } from '../../decision/messages/replace-member.ts';
+import { buildReplaceAdvice, findReplaceAdvice, pointToReplacement } from '../../decision/messages/replace-command.ts';
 import { describeSeveralClusters, describeVolumesOfAnotherCluster } from '../../decision/messages/several-clusters.ts';
 import { describeSurplusMembers } from '../../decision/messages/surplus-members.ts';
 import {
@@ -27,6 +27,7 @@ import { describeOperatorCheck, formatOperatorWarning } from '../../decision/ope
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDenial, type Advice, type DenialParts } from '../../text/denial.ts';
+import { MAX_WARNING_UNITS } from '../../webhook/admission/response.ts';
 import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation } from './table.ts';
 import { describeHealthProblem, describeProofFailure } from '../../decision/messages/causes.ts';
 import { findOutOfReachAdvice, listElsewhereAdvice } from '../../decision/messages/out-of-reach.ts';
@@ -116,8 +117,7 @@ const MESSAGES: Readonly<Record<ClaimReason, (evaluation: ClaimEvaluation) => st
   Suspended: (evaluation) => describeUncheckedAllow(evaluation, 'its EtcdGuard is suspended (spec.suspend)'),
   BreakGlass: (evaluation) => describeUncheckedAllow(evaluation, `${BREAK_GLASS_ANNOTATION} is set`),
   ExemptCaller: (evaluation) => describeUncheckedAllow(evaluation, 'policy.exempt names the caller'),
-  NothingToLose: (evaluation) =>
-    `${formatNames(evaluation.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again: ${pointToReplacement(evaluation.situation.claim.pods, evaluation.situation)}`,
+  NothingToLose: describeEmptyReturn,
   AmbiguousGuard: (evaluation) => {
     const guardNames = formatNames(evaluation.situation.guards.map(toObjectKey));
     const why = `${describeClaimData(evaluation)}, and ${evaluation.situation.guards.length} EtcdGuards select its pod (${guardNames}).`;
@@ -158,13 +158,21 @@ function withRepair(steps: readonly Advice[], { situation, view }: ClaimEvaluati
   return withLostNodeRepair(steps, situation, view);
 }
 
-/** The one-line replacement fails on a lost node, where a deleted pod stays Terminating and keeps its PVC. */
+function describeEmptyReturn(evaluation: ClaimEvaluation): string {
+  const { pods } = evaluation.situation.claim;
+  const outcome = `${formatNames(pods)} comes back empty; the others have all data.`;
+  const advice = findReplaceAdvice(`${outcome} Next: replace its member`, pods[0], evaluation)?.join(': ');
+  // A longer warning would be cut off in the middle of the command.
+  if (advice !== undefined && advice.length <= MAX_WARNING_UNITS) return advice;
+  return `${outcome} Next: remove its member from etcd and add it again: ${pointToReplacement(pods[0], evaluation.situation)}`;
+}
+
+/** A node that seems lost may only be rebooting, so its member is not replaced without a check. */
 function buildReplacementSteps(evaluation: ClaimEvaluation): readonly Advice[] {
   const { situation, view, members } = evaluation;
-  const { namespace, pods, templateUpdate } = situation.claim;
+  const { namespace, pods } = situation.claim;
   const pod = view && listPodsThatMayHaveLostNodes(situation, view).find((name) => pods.includes(name));
-  if (!pod)
-    return [buildReplaceAdvice('to replace the member and its volume', members[0], { ...evaluation, templateUpdate })];
+  if (!pod) return [buildReplaceAdvice('to replace the member and its volume', members[0]?.pods[0], evaluation)];
   return withRepair(
     [[`check the node and the network of ${pod}`, `kubectl get pod ${pod} -n ${namespace} -o wide`]],
     evaluation,
@@ -302,14 +310,17 @@ function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
   return [...(keep ? [keep] : buildVoterAdvice(others, evaluation)), ...listElsewhereAdvice(evaluation.situation)];
 }
 
-function buildVoterAdvice(others: readonly MemberView[], { view, situation }: ClaimEvaluation): readonly Advice[] {
-  // If all voters work, the claims of the others are refused like this one, so none of them can be repaired first.
+function buildVoterAdvice(others: readonly MemberView[], evaluation: ClaimEvaluation): readonly Advice[] {
+  const { view, situation } = evaluation;
   const { healthy, losingData } = findRemainingVoters(view);
-  if (losingData.length > 1 && healthy.length + losingData.length === view?.voters) {
-    const names = formatNames(losingData.map(getMemberName));
-    const steps = pointToReplacement(losingData.map(getMemberName), situation);
-    return [[`replace ${names} one at a time, each by removing its member first: ${steps}`]];
-  }
+  const losing = losingData.map(getMemberName);
+  const [first] = losing;
+  const text = `replace ${formatNames(losing)} ${losing.length > 1 ? 'one at a time' : 'first'}`;
+  const replace = findReplaceAdvice(text, first, evaluation);
+  if (replace !== null) return [replace];
+  // If all voters work, the claims of the others are refused like this one, so none of them can be repaired first.
+  if (losing.length > 1 && healthy.length + losing.length === view?.voters)
+    return [[`${text}, each by removing its member first: ${pointToReplacement(first, situation)}`]];
   const descriptions = others.flatMap((member) => {
     const why =
       member.health === 'Healthy'

@@ -1,6 +1,5 @@
-import type { PodFacts } from '../../decision/situation.ts';
-import { API_TIMEOUT_MS, onApiError, type KubernetesObject } from '../../kubernetes/api/api.ts';
-import { podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
+import { API_TIMEOUT_MS, type KubernetesObject } from '../../kubernetes/api/api.ts';
+import { podsIn } from '../../kubernetes/api/resources.ts';
 import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import {
   buildEmptyCluster,
@@ -17,7 +16,6 @@ import { isSuspended, findSelectingGuards } from '../../kubernetes/guards/select
 import { parseVolumeRecords, toDataRecord } from '../../kubernetes/guards/volume-records.ts';
 import { toLivePod, getPodFacts, type LivePod } from '../../kubernetes/members/live-pod.ts';
 import { isJobPod } from '../../kubernetes/members/pod-facts.ts';
-import { getTemplateUpdate } from '../../kubernetes/members/stateful-set.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { getOwn } from '../../text/json.ts';
 import { createTimeBudget, type TimeBudget } from '../../webhook/admission/deadline.ts';
@@ -39,15 +37,7 @@ export interface ClaimSnapshot {
   readonly clusters: readonly GuardedCluster[];
   readonly facts: Pick<
     ClaimFacts,
-    | 'pods'
-    | 'dataAlreadyLost'
-    | 'noSignOfEtcd'
-    | 'dataRecord'
-    | 'unused'
-    | 'shutDown'
-    | 'protectedBy'
-    | 'memberRemoved'
-    | 'templateUpdate'
+    'pods' | 'dataAlreadyLost' | 'noSignOfEtcd' | 'dataRecord' | 'unused' | 'shutDown' | 'protectedBy' | 'memberRemoved'
   >;
 }
 
@@ -149,7 +139,6 @@ async function readUsedClaim(mountingPods: readonly LivePod[], context: ReadCont
       dataAlreadyLost: absentPods.length === 0 && losesDataByPod.every(Boolean),
       ...(record !== undefined && { dataRecord: toDataRecord(record) }),
       ...(await readShutdown(snapshot, absentPods, context)),
-      templateUpdate: await readTemplateUpdate(getPodFacts(pod, spec), context),
     },
   };
 }
@@ -167,20 +156,6 @@ async function readShutdown(
 /** True if the guard's suspension lets the claim go, so that its pods need not be read. */
 function isUnchecked(guard: ParsedGuardObject, { protector }: ReadContext): boolean {
   return protector === undefined && isSuspended(guard);
-}
-
-/**
- * Replacing a member may require `ETCD_INITIAL_CLUSTER_STATE=existing` in the StatefulSet's template. Returns when that
- * edit would reach the recreated pod. Returns undefined if the edit is not needed or can't be applied, or if the
- * StatefulSet can't be read.
- */
-async function readTemplateUpdate({ setup }: PodFacts, { request, reader, remainingMs }: ReadContext) {
-  if (!setup?.statefulSet || setup.rejoin?.needsStateVariable !== true) return undefined;
-  // Only the advice in a denial needs the StatefulSet, so leave most of the time budget for the decision.
-  const statefulSet = await reader.api
-    .get(statefulSetsIn(request.namespace), setup.statefulSet, remainingMs() / 4)
-    .catch(onApiError(null));
-  return statefulSet === null ? undefined : getTemplateUpdate(statefulSet);
 }
 
 /**

@@ -15,7 +15,6 @@ import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER, type LastCopyRisk } from '
 import type { MemberId } from '../../decision/member-id.ts';
 import type { DeletionProtector } from '../../decision/messages/deletion-protection.ts';
 import { isAllowedAsOperator } from '../../decision/operator.ts';
-import type { TemplateUpdate } from '../../decision/member-setup.ts';
 import { findProofFailure, buildProofStep, type ProofFailure } from '../../decision/proof.ts';
 import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
 import type {
@@ -70,8 +69,6 @@ interface ClaimForRules {
 
 /** A claim with the facts that only messages use. */
 export interface ClaimFacts extends ClaimForRules {
-  /** Whether a deleted pod is recreated from an edited template, if known. */
-  readonly templateUpdate?: TemplateUpdate | undefined;
   readonly dataRecord?: VolumeFacts;
 }
 

@@ -345,7 +345,7 @@ export const READINESS_GATE_REASONS: Explanations = {
     "The pod's member responds, but is not in the member list. It was removed, was never added, or has the data of another cluster.",
     'Compare the id in the message with `etcdctl member list`.',
     'If the member was removed on purpose, there is one pod too many. Scale the StatefulSet down only if this pod has the highest ordinal.',
-    `Otherwise check first that the other members have your data. Then replace the member (${SEE_REPLACEMENT_STEPS}), but skip its removal if etcd lists no member for this pod.`,
+    `Otherwise check first that the other members have your data. Then replace the member (${SEE_REPLACEMENT_STEPS}).`,
   ],
   NoAnswer: [
     READINESS_UNCHANGED,

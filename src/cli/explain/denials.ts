@@ -204,7 +204,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'PersistentVolumeClaim PVC holds the data of POD',
       'A member that restarts with an empty data directory and its old id either exits at once, or votes in elections and can cause acknowledged writes to be lost.',
       'If the message says that etcd needs or may need this copy, repair the other members first.',
-      `If etcd is healthy, replace the member (${SEE_REPLACEMENT_STEPS}). If etcd-guard can tell from the pod spec how etcd starts, the message contains the commands for your cluster.`,
+      `If etcd is healthy, replace the member (${SEE_REPLACEMENT_STEPS}).`,
       'If an operator runs the pods without a StatefulSet, let the operator replace the member.',
       "If the message says that etcd-guard can't talk to a member whose pod is Ready, check the certificate, the credentials and the network first.",
       'To delete the whole cluster, first set spec.suspend: true in its EtcdGuard. If the cluster is already scaled to 0, retry when its pods are gone.',

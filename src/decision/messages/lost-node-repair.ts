@@ -4,7 +4,8 @@ import type { Cause } from '../cause.ts';
 import { getQuorumSize, type ClusterView } from '../cluster-view.ts';
 import { findNewerData } from '../last-copy.ts';
 import type { Evidence, PodFacts, TargetFacts } from '../situation.ts';
-import { formatRepairLink, formatReplacementLink, RESTORE_ADVICE } from './repair-page.ts';
+import { formatRepairLink, RESTORE_ADVICE } from './repair-page.ts';
+import { buildReplaceAdvice } from './replace-command.ts';
 import { describeVolumesOfAnotherCluster } from './several-clusters.ts';
 
 // A review reads no Node but that of its target, and nobody can tell a lost node from one that reboots. So the repairs
@@ -43,15 +44,16 @@ export function findLostNodeRepair(evidence: NodeEvidence, view: ClusterView | n
   if (view.memberListState === 'conflicting' || describeVolumesOfAnotherCluster(view, evidence) !== null) return null;
   const pods = listPodsThatMayHaveLostNodes(evidence, view);
   if (pods.length === 0) return null;
-  if (view.leader.kind === 'confirmed') return haveNewerData(pods, evidence, view) ? null : buildReplacementStep(pods);
+  if (view.leader.kind === 'confirmed')
+    return haveNewerData(pods, evidence, view) ? null : buildReplacementStep(pods, evidence, view);
   const voters = countVoters(evidence, view);
   if (voters - pods.length >= getQuorumSize(voters)) return null;
   return [`${formatCondition(pods)}, restore etcd, which may lose data: see ${formatRepairLink('nodes-are-lost')}`];
 }
 
-function buildReplacementStep(pods: readonly string[]): Advice {
+function buildReplacementStep(pods: readonly string[], situation: Evidence, view: ClusterView): Advice {
   const members = pods.length === 1 ? 'that member, which deletes its data' : 'those members, which deletes their data';
-  return [`${formatCondition(pods)}, replace ${members}: see ${formatReplacementLink()}`];
+  return buildReplaceAdvice(`${formatCondition(pods)}, replace ${members}`, pods[0], { situation, view });
 }
 
 function formatCondition(pods: readonly string[]): string {

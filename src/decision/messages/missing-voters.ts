@@ -16,7 +16,7 @@ import { findDeletedOwnerAdvice } from './deletion-protection.ts';
 import { listElsewhereAdvice } from './out-of-reach.ts';
 import { listProxyAdvice } from './proxy.ts';
 import { formatRepairLink } from './repair-page.ts';
-import { buildReplaceAdvice, pointToReplacement } from './replace-member.ts';
+import { buildReplaceAdvice, findReplaceAdvice, pointToReplacement } from './replace-command.ts';
 import { describeSurplusMembers } from './surplus-members.ts';
 import { describeTlsSwitch } from './tls-switch.ts';
 import { buildOutdatedPodAdvice, buildUnhealthyAdvice } from './unhealthy-member.ts';
@@ -221,15 +221,17 @@ function describeUnhealthyMember(member: MemberView, context: MessageContext): M
   return describeMemberLosingData(member, context);
 }
 
-function describeMemberLosingData(member: MemberView, { guard, situation }: MessageContext): MissingVoter {
+function describeMemberLosingData(member: MemberView, context: MessageContext): MissingVoter {
+  const { guard, situation } = context;
   const name = getMemberName(member);
   const { isClaimUnread, claimsOfDeletedOwner, setup } = { ...situation.pods.find((pod) => pod.name === name) };
   if (isClaimUnread)
     return { cause: `the PVC of ${name} can't be read`, next: [['retry once etcd-guard can read it']] };
-  const advice: Advice =
+  const pointer: Advice =
     setup?.customOwner === undefined
       ? [`replace ${name} first. The steps`, formatGuardCommand('explain ClaimTerminating', guard)]
-      : [`replace ${name} first: ${pointToReplacement([name], situation)}`];
+      : [`replace ${name} first: ${pointToReplacement(name, situation)}`];
+  const advice = findReplaceAdvice(`replace ${name} first`, name, context) ?? pointer;
   const cause = `${name} would lose its data with its pod (${member.dataAtRisk})`;
   return { cause, next: [(claimsOfDeletedOwner && findDeletedOwnerAdvice(situation)) ?? advice] };
 }
@@ -283,7 +285,7 @@ function buildContainerAdvice(member: MemberView, context: MessageContext): Miss
   const fallbackAdvice = problem.isStuck
     ? buildReplaceAdvice(
         "replacing it deletes its data. Only if the log says that it can't rejoin, replace it",
-        member,
+        name,
         context,
       )
     : buildDeleteInsteadAdvice(name, context);

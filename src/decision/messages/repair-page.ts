@@ -21,7 +21,7 @@ export function formatRepairLink(repair: (typeof REPAIR_ANCHORS)[number]): strin
 }
 
 /** The anchors of the sections of docs/members.md. */
-export const REPLACEMENT_ANCHORS = ['bitnamis-image', 'resume-rolling-updates'] as const;
+export const REPLACEMENT_ANCHORS = ['replace-a-member-by-hand'] as const;
 
 /** Returns a link to docs/members.md, or to one of its sections. */
 export function formatReplacementLink(section?: (typeof REPLACEMENT_ANCHORS)[number]): string {

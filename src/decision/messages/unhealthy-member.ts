@@ -7,7 +7,7 @@ import { formatGuardName, formatRetrySuffix } from './format.ts';
 import { listProxyAdvice } from './proxy.ts';
 import { buildCertificateAdvice, buildCredentialsAdvice } from './rejected-credentials.ts';
 import { formatRepairLink } from './repair-page.ts';
-import { pointToReplacement } from './replace-member.ts';
+import { buildReplaceAdvice } from './replace-command.ts';
 
 /** Advises on a member that answers, but is not healthy. Returns null if waiting is enough. */
 export function buildUnhealthyAdvice(member: MemberView, context: MessageContext): Advice | null {
@@ -22,9 +22,11 @@ export function buildUnhealthyAdvice(member: MemberView, context: MessageContext
     case 'OtherMemberList':
       // A member that is cut off or lags has only missed a change of the list.
       if (!hasCaughtUp(member, context)) return buildCheckAdvice(name, context);
-      return [
-        `unless a member is being added or removed right now, waiting does not help. Replace ${name}: ${pointToReplacement(member.pods, context.situation)}`,
-      ];
+      return buildReplaceAdvice(
+        `unless a member is being added or removed right now, waiting does not help. Replace ${name}`,
+        name,
+        context,
+      );
     case 'CorruptAlarm':
       return [`replace ${name}, and disarm the alarm: see ${formatRepairLink('an-alarm-is-raised')}`];
     default:

@@ -43,8 +43,7 @@ function toState(name: string, set: StatefulSet | null, pods: readonly PodSnapsh
     ...(usesRecreate(set) && hasOutdatedPod && { isRecreating: true }),
     ...(set.spec?.podManagementPolicy === 'OrderedReady' && { isOrderedReady: true }),
     outdatedPods: pods.filter((pod) => hasEarlierTemplate(pod, set)).map((pod) => pod.name),
-    // An owner would revert an edit of ours, but its own template applies like any other.
-    templateUpdate: getTemplateUpdate({ ...set, metadata: {} }),
+    templateUpdate: getTemplateUpdate(set),
   };
 }
 
@@ -75,16 +74,11 @@ export function getFirstOrdinal({ spec }: StatefulSet): number {
 
 /**
  * Returns whether a deleted pod is recreated from an edited template at once, or only after `partition: 0` is set.
- * Returns undefined for the Recreate strategy or a partition above 0. Also returns undefined if the StatefulSet has an
- * owner, such as an operator, because the owner may revert the edit.
+ * Returns undefined for the Recreate strategy or a partition above 0.
  */
-export function getTemplateUpdate({ metadata, spec }: StatefulSet): TemplateUpdate | undefined {
+function getTemplateUpdate({ spec }: StatefulSet): TemplateUpdate | undefined {
   const { type, rollingUpdate } = spec?.updateStrategy ?? {};
-  if (isOwned(metadata) || type === 'Recreate' || rollingUpdate?.partition) return undefined;
+  if (type === 'Recreate' || rollingUpdate?.partition) return undefined;
   // Without `rollingUpdate`, the controller uses the old template until the rollout has reached the pod.
   return type === 'OnDelete' || rollingUpdate !== undefined ? 'Immediate' : 'NeedsPartition';
-}
-
-function isOwned({ ownerReferences = [] }: StatefulSet['metadata'] = {}): boolean {
-  return ownerReferences.length > 0;
 }

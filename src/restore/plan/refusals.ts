@@ -1,5 +1,4 @@
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
-import { ON_DELETE_PATCH } from '../../decision/messages/replace-member.ts';
 import { ExpectedError } from '../../text/error.ts';
 import { truncateLine } from '../../text/sanitize.ts';
 import { quoteForShell } from '../../text/shell.ts';
@@ -166,6 +165,8 @@ If etcd-guard denies it, and you mean to stop etcd, suspend the EtcdGuard until 
 If the restore saved .tar files, run --undo in their directory. Otherwise ${refusal.isForcible ? 'end this restore with --undo --force, and ' : ''}restore from a file with --snapshot`;
   }
 }
+
+const ON_DELETE_PATCH = '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}';
 
 /** A rollout can delete a healthy member while another is down, and nothing denies that in audit mode. */
 function formatTemplateChange({ kubectl, name }: Target): string {

@@ -15,7 +15,6 @@ import {
   namespaceObject,
   podObject,
   recordClaims,
-  secretObject,
 } from '../../fakes/kubernetes-objects.ts';
 import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
 import { createIdleFlowControl } from '../../fakes/flow-control.ts';
@@ -133,33 +132,20 @@ describe('deleting the PVC of a healthy voter', () => {
     expect(Date.parse(until)).toBeGreaterThan(Date.now());
   });
 
-  test('is refused with the commands that replace the member', async () => {
+  test('is refused with the command that replaces the member', async () => {
     const { is, message } = await answerTo('data-etcd-2');
     expect(is).toBe('DataInUse');
     expect(message).toMatch(
       /^PersistentVolumeClaim data-etcd-2 holds the data of etcd-2 in etcd cluster default\/etcd: it would be lost/,
     );
-    expect(message).toMatch(
-      /kubectl -n default exec etcd-0 -c etcd -- etcdctl member remove [0-9a-f]+ && .* delete pvc data-etcd-2 .* member add etcd-2 --peer-urls=/,
-    );
+    expect(message).toContain('\n  etcd-guard replace etcd-2 -n default\n');
     expect(recordedEvents).toMatchObject([{ reason: 'DataInUse', action: 'Refused' }]);
   });
 
-  test.each([
-    [{ secretName: 'login' }, /--user="\$\(.+ login .+username.+\)":"\$\(.+ login .+password.+\)" member/],
-    [{ password: { name: 'login', key: 'password' } }, /--user=root:"\$\(.+ login .+password.+\)" member/],
-  ])('is refused with commands that use the EtcdGuard’s login %j and hide the password', async (auth, option) => {
-    api.put(secretObject('login', { username: 'admin', password: 'hunter2' }));
-    api.put(guardObject({ spec: { members: { auth } } }));
-    const { message } = await answerTo('data-etcd-2');
-    expect(message).toMatch(option);
-    expect(message).not.toContain('hunter2');
-  });
-
-  test('is refused with a hand-off as the first step when the voter is the leader', async () => {
+  test('is refused with the same command when the voter is the leader', async () => {
     const { is, message } = await answerTo('data-etcd-0');
     expect(is).toBe('DataInUse');
-    expect(message).toContain('etcd-guard handoff etcd-0 -n default --yes && ');
+    expect(message).toContain('\n  etcd-guard replace etcd-0 -n default\n');
   });
 
   test('is refused even with quorum: Warn and unknown: Allow', async () => {
@@ -717,13 +703,13 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
     });
   });
 
-  test('reviews a PVC of etcd with nine API calls, and lists no PVCs of other clusters', async () => {
+  test('reviews a PVC of etcd with eight API calls, and lists no PVCs of other clusters', async () => {
     api.put(guardObject({ status: { voters: 3 } }));
     for (const pod of PODS) api.put(claimObject(`data-${pod}`, { labels: { app: 'etcd' } }));
     const claimCalls = ['get persistentvolumeclaims', 'list persistentvolumeclaims'];
     expect(await recordCalls(api, () => getOutcomeFor('data-etcd-2'))).toEqual({
       result: 'DataInUse',
-      calls: [...FIND_PODS, 'list pods', 'get statefulsets', ...claimCalls].toSorted(),
+      calls: [...FIND_PODS, 'list pods', ...claimCalls].toSorted(),
     });
     expect(api.calls).toContainEqual({
       verb: 'list',

@@ -744,7 +744,9 @@ describe('while members are out of reach, as on a lost node', () => {
   test('the denial of a scale-down leads to the replacement of the member', async () => {
     loseNodes('etcd-1');
     expect(await answerTo(scaleRequest(2))).toEqual(['QuorumAtRisk']);
-    expect(denial).toMatch(/wait for it\. Only if etcd-1 has lost its node .*members\.md/);
+    expect(denial).toMatch(
+      /wait for it\. Only if etcd-1 has lost its node .*\n {2}etcd-guard replace etcd-1 -n default\n/,
+    );
   });
 
   test('the denial leads to the restore if there is no quorum', async () => {

@@ -3,12 +3,7 @@ import { expect, test } from 'vitest';
 import { renderTable } from '../../../scripts/monitoring/tables.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { DENIALS } from '../../../src/cli/explain/denials.ts';
-import {
-  LOST_NODE_STEP,
-  LOST_QUORUM_NODES_STEP,
-  REPLACEMENT_STEPS,
-  SEE_REPLACEMENT_STEPS,
-} from '../../../src/cli/explain/replacement.ts';
+import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, SEE_REPLACEMENT_STEPS } from '../../../src/cli/explain/replacement.ts';
 import { FAILURE_REASONS, RETRY_STEP } from '../../../src/cli/explain/condition-reasons.ts';
 
 const DOCS = new URL('../../../docs/', import.meta.url);
@@ -155,18 +150,6 @@ test('docs/refused.md says what explain says about each refusal', async () => {
   expect(await readPart('refused.md', /(?<=-->\n\n).*(?=\n\n## While)/s, made)).toBe(made);
 });
 
-test('docs/members.md replaces a member by the same commands, in the same order', async () => {
-  const commands = /handoff|member remove|patch statefulset|set env|delete pvc|delete pod|member add/g;
-  const [block = ''] = /```sh node.+?```sh add\n[^`]+/s.exec(await read('members.md')) ?? [];
-  // The block `hold` is a variant of the one before it.
-  const found = block
-    .replace(/```sh hold.+?```/s, '')
-    .replaceAll(/```sh .+/g, '')
-    .match(commands);
-  expect(found).toHaveLength(9);
-  expect(found).toEqual(REPLACEMENT_STEPS.join('\n').match(commands));
-});
-
 test.each([
   'POD has to wait',
   "… MEMBER doesn't answer",
@@ -183,7 +166,7 @@ test.each([
 test('the steps that replace a member tolerate a pod that is already gone', async () => {
   const sections = (await read('members.md')).match(/```sh node.+?\n##/gs) ?? [];
   expect(sections).toHaveLength(2);
-  for (const steps of [...sections, REPLACEMENT_STEPS.join('\n')]) {
+  for (const steps of sections) {
     const deletions = steps.match(/kubectl delete pod [^`&\n]+/g);
     expect.soft(deletions?.filter((command) => !command.includes('--ignore-not-found'))).toEqual([]);
   }

@@ -144,13 +144,13 @@ describe('the steps that replace a member', () => {
   test.each(['QuorumAtRisk', 'DataInUse', 'ClaimTerminating'])('are printed with %s', (reason) => {
     const { streams, out } = captureOutput();
     explain({ command: 'explain', reason }, streams);
-    expect(out()).toMatch(/steps below[^]+\nTo replace a member\n[^]+member remove[^]+member add/);
+    expect(out()).toMatch(/steps below[^]+\nTo replace a member\n.+`etcd-guard replace POD -n NS`/);
   });
 
   test('are left out when no step refers to them', () => {
     const { streams, out } = captureOutput();
     explain({ command: 'explain', reason: 'LeaderProtected' }, streams);
-    expect(out()).not.toContain('member remove');
+    expect(out()).not.toContain('etcd-guard replace');
   });
 });
 

@@ -871,6 +871,18 @@ describe('the advice about a voter without a pod', () => {
     );
   });
 
+  test.each([
+    [{ secretName: 'login' }, /--user="\$\(.+ login .+username.+\)":"\$\(.+ login .+password.+\)" member/],
+    [{ password: { name: 'login', key: 'password' } }, /--user=root:"\$\(.+ login .+password.+\)" member/],
+  ])('uses the EtcdGuard’s login %j, and hides the password', async (auth, option) => {
+    api.put(statefulSetObject('etcd', 2));
+    api.put(secretObject('login', { username: 'admin', password: 'hunter2' }));
+    api.put(guardObject({ spec: { members: { auth } } }));
+    const refusal = await getRefusal(deleteRequest('etcd-1', owned));
+    expect(refusal).toMatch(option);
+    expect(refusal).not.toContain('hunter2');
+  });
+
   test('is to wait when its StatefulSet will make a pod, or can’t be read', async () => {
     const advice = 'Next: unless a pod is about to be created';
     api.put(statefulSetObject('etcd', 3));

@@ -1,0 +1,58 @@
+import type { Advice } from '../../text/denial.ts';
+import type { ClusterView } from '../cluster-view.ts';
+import type { Guard, PodFacts } from '../situation.ts';
+import { formatRepairLink, formatReplacementLink } from './repair-page.ts';
+
+interface ReplaceContext {
+  readonly situation: {
+    readonly guards: readonly Guard[];
+    readonly pods: readonly Pick<PodFacts, 'name' | 'setup'>[];
+  };
+  readonly view: ClusterView | null;
+}
+
+/** With fewer voters, etcd has no quorum between `member add` and the start of the new member. */
+const MIN_VOTERS = 3;
+
+/** The command needs the user's permissions, which etcd-guard's pod does not have. */
+export const ON_OWN_MACHINE = 'on your own machine (to install it, see docs/command-line.md#install)';
+
+export function formatReplaceCommand(pod: string, namespace: string): string {
+  return `etcd-guard replace ${pod} -n ${namespace}`;
+}
+
+/** Returns `text` with the command that replaces the pod's member or, if that can't apply, with a pointer to the steps. */
+export function buildReplaceAdvice(text: string, pod: string | undefined, context: ReplaceContext): Advice {
+  return findReplaceAdvice(text, pod, context) ?? [`${text}: ${pointToReplacement(pod, context.situation)}`];
+}
+
+/** Returns `text` with the command that replaces the pod's member, or null if the command is known to refuse. */
+export function findReplaceAdvice(
+  text: string,
+  pod: string | undefined,
+  { situation, view }: ReplaceContext,
+): Required<Advice> | null {
+  const [guard] = situation.guards;
+  if (guard === undefined || guard.podsFrom === 'addresses' || guard.membersRunOnNodes === true) return null;
+  const facts = situation.pods.find(({ name }) => name === pod);
+  if (!facts?.setup?.statefulSet || view === null || !canSpareMember(facts.name, view)) return null;
+  const isDataAtRisk = view.members.some(({ dataAtRisk }) => dataAtRisk !== null);
+  const snapshot = isDataAtRisk ? `save a snapshot (${formatRepairLink('save-a-snapshot')}), then ` : '';
+  return [`${text}: ${snapshot}run this command ${ON_OWN_MACHINE}`, formatReplaceCommand(facts.name, guard.namespace)];
+}
+
+/** etcd adds no member while a voter is down. A voter whose PVC is being deleted still works, so it counts as healthy. */
+function canSpareMember(pod: string, { leader, members }: ClusterView): boolean {
+  if (leader.kind !== 'confirmed' || members.length < MIN_VOTERS || members.some(({ learner }) => learner))
+    return false;
+  const others = members.filter(({ pods }) => !pods.includes(pod));
+  return others.length === members.length - 1 && others.every(({ health }) => health === 'Healthy');
+}
+
+/** Says where the steps are that replace the pod's member. Ours are for the pods of a StatefulSet. */
+export function pointToReplacement(pod: string | undefined, { pods }: ReplaceContext['situation']): string {
+  const owner = pods.find(({ name }) => name === pod)?.setup?.customOwner;
+  return owner === undefined
+    ? `see ${formatReplacementLink()}`
+    : `leave that to the operator of ${owner.kind} ${owner.name}, whose manual says how`;
+}
