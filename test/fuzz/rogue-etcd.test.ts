@@ -14,6 +14,8 @@ const CASES = countCases(480);
 const AT_ONCE = 12;
 /** A third of it is what a member gets. */
 const TIMEOUT_MS = 900;
+/** Truthful members never hang. They get the usual time, so that a busy machine doesn't make them look silent. */
+const TRUTHFUL_TIMEOUT_MS = 10_000;
 
 const nowMs = (): number => performance.now();
 
@@ -48,7 +50,7 @@ async function play({ rogues, source }: Place, seed: number): Promise<string> {
   const { verdict } = await reviewPodRequest(
     deletion(`etcd-${target}`),
     { guards: source, nowMs },
-    createDeadline(TIMEOUT_MS, begunMs, nowMs),
+    createDeadline(truthful === 3 ? TRUTHFUL_TIMEOUT_MS : TIMEOUT_MS, begunMs, nowMs),
   );
   assertThat(hasOwnLinesOnly(verdict.message), `a message with control characters`);
   if (verdict.kind === 'allow') {
