@@ -11,15 +11,17 @@ on:
       - .github/workflows/e2e-minikube.yml
       - Dockerfile
       - deploy/**
+      - docs/alarms-and-credentials.md
       - docs/certificates.md
       - docs/deletion-protection.md
+      - docs/lost-quorum.md
+      - docs/members.md
       - docs/metrics.md
       - docs/observability.md
       - docs/operating.md
       - docs/overrides.md
       - docs/dev/releasing.md
       - docs/repair.md
-      - docs/members.md
       - docs/runbooks/**
       - docs/security.md
       - docs/tutorial.md
@@ -104,7 +106,7 @@ jobs:
           - name: judge
             cluster: judge
           - name: repairs 1
-            repairs: interrupted earlier volumes credentials terminating declined silent split pull passwordless deleted
+            repairs: interrupted earlier volumes credentials declined silent split pull passwordless deleted
           - name: repairs 2
             repairs: crashing unannounced stale killed previous latest hook guessed tools quota recovery
           - name: repairs 3

@@ -28,7 +28,7 @@ jobs:
           - name: late statuses, TLS and overrides
             nodes: slow-hook slow-hook-on-pvc tls-for-peers tls-for-clients abandoned-recovery
           - name: repairs with spare nodes
-            nodes: repair-one-lost repair-in-audit-mode repair-two-lost repair-two-cut-off
+            nodes: repair-one-lost repair-two-lost repair-two-cut-off
           - name: repairs without spare nodes
             nodes: repair-no-spare repair-no-spare-last-pod
     name: ${{ matrix.part.name }}

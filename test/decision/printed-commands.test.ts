@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
 import { getClusterView } from '../../src/decision/decide.ts';
 import { formatEtcdctl } from '../../src/decision/messages/etcdctl.ts';
-import { REPAIR_ANCHORS, REPLACEMENT_ANCHORS } from '../../src/decision/messages/repair-page.ts';
+import { REPLACEMENT_ANCHORS } from '../../src/decision/messages/repair-page.ts';
 import { buildReplaceAdvice } from '../../src/decision/messages/replace-command.ts';
 import type { Guard } from '../../src/decision/situation.ts';
 import { guardSpec } from '../../src/kubernetes/guards/guard-resource-schema.ts';
@@ -201,10 +201,7 @@ describe('the command that replaces a member', () => {
   });
 });
 
-test.each([
-  ['docs/repair.md', REPAIR_ANCHORS],
-  ['docs/members.md', REPLACEMENT_ANCHORS],
-])('%s has each section that messages name', (path, named) => {
+test.each([['docs/members.md', REPLACEMENT_ANCHORS]])('%s has each section that messages name', (path, named) => {
   const page = readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
   const anchors = page
     .match(/(?<=^##+ ).+/gm)

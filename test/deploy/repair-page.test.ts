@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { listPageBlocks } from '../harness/docs/blocks.ts';
 import { readPage } from '../harness/docs/pages.ts';
 
-const REPAIR_PAGES = ['docs/members.md', 'docs/repair.md'];
+const REPAIR_PAGES = ['docs/repair.md', 'docs/lost-quorum.md', 'docs/members.md', 'docs/alarms-and-credentials.md'];
 const BLOCKS = REPAIR_PAGES.flatMap(listPageBlocks)
   .filter(({ language }) => language !== 'text')
   .map(({ name, text }) => ({ name, commands: text.trimEnd() }));
@@ -32,7 +32,7 @@ test.each([
 test('the blocks are plain commands, and override the protection of a PVC only once its volume is retained', () => {
   for (const { commands } of BLOCKS) {
     const lines = commands.replaceAll('\\\n', '').split('\n');
-    for (const line of lines) expect(line).toMatch(/^ *(kubectl |etcd-guard restore |jq |rm |--)/);
+    for (const line of lines) expect(line).toMatch(/^ *(kubectl |etcd-guard (restore|replace) |jq |rm |--)/);
     expect(commands).not.toMatch(/\$\w|#|deletionProtection/);
     expect(commands).not.toMatch(/(?<!"persistentVolumeReclaimPolicy":"Retain"[^]*) pvc .*break-glass/);
   }

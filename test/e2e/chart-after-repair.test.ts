@@ -154,7 +154,7 @@ const POLICY_CHANGE = {
 
 const REPAIRS: readonly Repair[] = [
   {
-    title: '"Replace a member"',
+    title: '"Replace a member by hand"',
     run: (release) => release.follow('docs/members.md:prepare', 'docs/members.md:resume'),
     ...STATE_CHANGE,
   },
@@ -168,7 +168,7 @@ const REPAIRS: readonly Repair[] = [
   },
   {
     title: '"Pods are missing"',
-    run: (release) => release.follow('docs/repair.md:parallel', 'docs/repair.md:recreate'),
+    run: (release) => release.follow('docs/lost-quorum.md:parallel', 'docs/lost-quorum.md:recreate'),
     ...POLICY_CHANGE,
   },
   {
@@ -179,7 +179,7 @@ const REPAIRS: readonly Repair[] = [
   {
     title: '"No spare node"',
     installed: { whenScaled: 'Delete' },
-    run: (release) => release.follow('docs/repair.md:shrink'),
+    run: (release) => release.follow('docs/lost-quorum.md:shrink'),
     repaired: { replicas: 1, whenScaled: 'Retain' },
     withHelm3: revertsTo({ replicas: 3, whenScaled: 'Delete' }),
     withHelm4: failsWith(/conflict.*\.spec\.replicas/s),
@@ -187,7 +187,7 @@ const REPAIRS: readonly Repair[] = [
   {
     title: '"Grow back"',
     installed: { replicas: 1 },
-    run: (release) => release.follow('docs/repair.md:grow', 'docs/members.md:resume'),
+    run: (release) => release.follow('docs/lost-quorum.md:grow', 'docs/members.md:resume'),
     repaired: { replicas: 3, stateVariable: 'existing' },
     withHelm3: revertsTo({ replicas: 1, stateVariable: 'new' }),
     withHelm4: failsWith(/conflict.*ETCD_INITIAL_CLUSTER_STATE/s),
@@ -196,9 +196,9 @@ const REPAIRS: readonly Repair[] = [
     title: '"Grow back" with a flag, and OnDelete in the values',
     installed: { replicas: 1, stateVariable: '', stateFlag: 'new' },
     async run(release) {
-      await release.follow('docs/repair.md:hold');
+      await release.follow('docs/members.md:hold');
       await release.upgrade({ stateFlag: 'existing', strategy: 'OnDelete' });
-      await release.follow('docs/repair.md:scale', 'docs/members.md:resume');
+      await release.follow('docs/lost-quorum.md:scale', 'docs/members.md:resume');
       expect(await release.readValues()).toMatchObject({ stateFlag: 'existing', stateVariable: undefined });
     },
     repaired: { replicas: 3, strategy: 'RollingUpdate' },
@@ -208,7 +208,7 @@ const REPAIRS: readonly Repair[] = [
   {
     title: '"A member will never come back"',
     async run(release) {
-      await release.follow('docs/repair.md:hold');
+      await release.follow('docs/members.md:hold');
       await release.paste('kubectl set env statefulset/NAME -n NS -c CONTAINER ETCD_INITIAL_CLUSTER=fewer');
       await release.follow('docs/members.md:resume');
     },
@@ -289,8 +289,8 @@ test('Helm 4 changes a repaired field with --force-conflicts, and needs that fla
 });
 
 test.each([
-  ['"Replace a member"', readBlock('docs/members.md:prepare')],
-  ['"Grow back"', readBlock('docs/repair.md:grow')],
+  ['"Replace a member by hand"', readBlock('docs/members.md:prepare')],
+  ['"Grow back"', readBlock('docs/lost-quorum.md:grow')],
   ['explain', listExplainedCommands()],
 ])('the commands of %s give a sidecar no variable of etcd', async (_, commands) => {
   const release = await Release.install(4);
@@ -307,7 +307,7 @@ test('replacing the StatefulSet keeps its pod and creates the others, also if th
   await expect.poll(listPods, { timeout: 30_000 }).toHaveLength(1);
   const first = await listPods();
 
-  await release.follow('docs/repair.md:parallel', 'docs/repair.md:recreate', 'docs/repair.md:recreate');
+  await release.follow('docs/lost-quorum.md:parallel', 'docs/lost-quorum.md:recreate', 'docs/lost-quorum.md:recreate');
   await expect.poll(listPods, { timeout: 30_000 }).toHaveLength(3);
   expect((await listPods())?.slice(0, 1)).toEqual(first);
   await release.upgrade({ policy: 'Parallel', image: 'etcd:2' });

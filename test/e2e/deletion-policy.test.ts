@@ -296,9 +296,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     const setup = { ...breakGlass('x', '2020-01-01T00:00:00Z'), labels: {} };
     const etcd = await createEtcd(setup);
     await expectRefused(etcd);
-    expect(await tryDelete(etcd.claim)).toMatch(
-      /is stopped or has no leader.* docs\/repair\.md#the-quorum-is-lost .*lose its data/,
-    );
+    expect(await tryDelete(etcd.claim)).toMatch(/is stopped or has no leader.* docs\/lost-quorum\.md .*lose its data/);
     await api.admin.patch(`${etcd.guard}/status`, { status: LEADS });
     await expect.poll(() => tryDelete(etcd.claim), POLL).toContain('namespace lacks the label');
     await paste(await tryDelete(etcd.claim), 'kubectl annotate');

@@ -169,7 +169,11 @@ describe('pasted commands', () => {
     await install();
     const spec = { selector: { matchLabels: { app: 'kept' } } };
     await api.apply({ apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', metadata: { name: 'kept' }, spec });
-    const commands = readBlock('docs/repair.md:authority', { NAME: 'kept', NS: 'default', PODS: 'kept-0' });
+    const commands = readBlock('docs/alarms-and-credentials.md:authority', {
+      NAME: 'kept',
+      NS: 'default',
+      PODS: 'kept-0',
+    });
     await paste(`bash <<'END' || true\n${commands}\nEND`);
     expect(await paste('kubectl get etcdguard kept -o jsonpath={.spec.suspend}')).toBe('false');
   });

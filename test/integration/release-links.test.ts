@@ -42,7 +42,7 @@ beforeAll(async () => {
 afterAll(() => release?.remove());
 
 test('a release prints a link where a checkout prints a path', async () => {
-  const path = 'docs/repair.md#a-survivor-has-the-data';
+  const path = 'docs/lost-quorum.md#a-survivor-has-the-data';
   expect(await runProgram(release.program, 'explain', 'Unverifiable')).toContain(` ${SOURCE_URL}/${path}`);
   expect(await runProgram(inject('program'), 'explain', 'Unverifiable')).toContain(` ${path}`);
 });

@@ -42,7 +42,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     "A run of `etcd-guard restore`, or of its --undo, is still in progress or was interrupted. The StatefulSet's annotation etcd-guard.io/restore records it.",
     'If the restore is still running, wait for it.',
     `Otherwise run the same command again on your own machine, which resumes the restore. To see that command: \`${formatGuardCommand('status -A')}\`.`,
-    'To go back to the old data instead, see docs/repair.md#undo-a-restore.',
+    'To go back to the old data instead, see docs/lost-quorum.md#undo-a-restore.',
   ],
   Suspended: [
     'nothing is protected, on purpose',
@@ -163,7 +163,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   SeveralMemberLists: [
     "deletions can't be checked",
     'The pods belong to several clusters, each with a quorum. The message says which pod belongs to which cluster.',
-    `Before you replace a pod, check which cluster has your data. It may be the smaller one: ${formatRepairLink('a-member-has-founded-its-own-cluster')}.`,
+    `Before you replace a pod, check which cluster has your data. It may be the smaller one: ${formatRepairLink('a-member-has-bootstrapped-its-own-cluster')}.`,
     'If you have just added replicas, scale back. Not every chart can add members.',
     'If they are two separate clusters, narrow spec.selector to the pods of one.',
   ],
@@ -181,7 +181,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   VolumesOfAnotherCluster: [
     'the cluster that responds may be empty',
     'One etcd cluster has a quorum, but the volumes of some pods hold the data of another cluster, which has no quorum. This happens when a member starts without its data and bootstraps a new cluster. The other columns describe only the cluster with the quorum.',
-    `Before you add or replace a member, check which cluster has your data: ${formatRepairLink('a-member-has-founded-its-own-cluster')}.`,
+    `Before you add or replace a member, check which cluster has your data: ${formatRepairLink('a-member-has-bootstrapped-its-own-cluster')}.`,
     'If you restored or recreated the cluster on purpose, replace the members that the message names.',
   ],
   ServiceMissing: [

@@ -170,7 +170,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       '… worked before …',
       "The members reject etcd-guard's certificate or password. A certificate has expired or was revoked, or the CA or the password has changed.",
       "If the message says that etcd rejects etcd-guard's client certificate, give the EtcdGuard a new certificate. etcd does not need a restart for that.",
-      `Otherwise follow ${formatRepairLink('the-certificate-authority-or-the-password-changes')}. ${SUSPEND_WARNING}. Only if etcd has to restart, set spec.suspend: true in its EtcdGuard until it has restarted.`,
+      `Otherwise follow ${formatRepairLink('the-ca-or-the-password-changes')}. ${SUSPEND_WARNING}. Only if etcd has to restart, set spec.suspend: true in its EtcdGuard until it has restarted.`,
       'After a denial, a controller waits up to 17 minutes before it retries. The message has the command that makes it retry at once.',
     ],
     [

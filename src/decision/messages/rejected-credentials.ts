@@ -10,7 +10,7 @@ import { suggestsOtherProtocol } from './tls-switch.ts';
 import { findRejectedSetting } from '../cause.ts';
 
 export const PASSWORD_LINK = 'docs/etcdguard.md#add-a-password';
-const REPAIR_LINK = formatRepairLink('the-certificate-authority-or-the-password-changes');
+const REPAIR_LINK = formatRepairLink('the-ca-or-the-password-changes');
 
 /** What has changed since connecting last worked, and the steps that follow from it. */
 interface Change {

@@ -1,23 +1,22 @@
 import type { Advice } from '../../text/denial.ts';
 
-/** The anchors of the sections of docs/repair.md. */
-export const REPAIR_ANCHORS = [
-  'save-a-snapshot',
-  'the-quorum-is-lost',
-  'a-survivor-has-the-data',
-  'only-a-snapshot-has-the-data',
-  'nodes-are-lost',
-  'update-the-chart-or-the-manifests',
-  'a-member-has-founded-its-own-cluster',
-  'pods-are-missing',
-  'an-alarm-is-raised',
-  'the-certificate-authority-or-the-password-changes',
-  'a-member-will-never-come-back',
-] as const;
+/** Each link is written out, so that test/links.test.ts checks it. */
+const REPAIR_LINKS = {
+  'save-a-snapshot': 'docs/repair.md#save-a-snapshot',
+  'update-the-chart-or-the-manifests': 'docs/repair.md#update-the-chart-or-the-manifests',
+  'the-quorum-is-lost': 'docs/lost-quorum.md',
+  'a-survivor-has-the-data': 'docs/lost-quorum.md#a-survivor-has-the-data',
+  'nodes-are-lost': 'docs/lost-quorum.md#nodes-are-lost',
+  'pods-are-missing': 'docs/lost-quorum.md#pods-are-missing',
+  'a-member-has-bootstrapped-its-own-cluster': 'docs/members.md#a-member-has-bootstrapped-its-own-cluster',
+  'a-member-will-never-come-back': 'docs/members.md#a-member-will-never-come-back',
+  'an-alarm-is-raised': 'docs/alarms-and-credentials.md#an-alarm-is-raised',
+  'the-ca-or-the-password-changes': 'docs/alarms-and-credentials.md#the-ca-or-the-password-changes',
+} as const;
 
-/** Returns a link to a section of docs/repair.md, such as `docs/repair.md#the-quorum-is-lost`. */
-export function formatRepairLink(repair: (typeof REPAIR_ANCHORS)[number]): string {
-  return `docs/repair.md#${repair}`;
+/** Returns the link to a repair in the manual. */
+export function formatRepairLink(repair: keyof typeof REPAIR_LINKS): string {
+  return REPAIR_LINKS[repair];
 }
 
 /** The anchors of the sections of docs/members.md. */
@@ -28,7 +27,7 @@ export function formatReplacementLink(section?: (typeof REPLACEMENT_ANCHORS)[num
   return section === undefined ? 'docs/members.md' : `docs/members.md#${section}`;
 }
 
-export const ADD_MEMBER_LINK = 'docs/operating.md#add-a-member';
+export const ADD_MEMBER_LINK = 'docs/members.md#add-a-member';
 
 /**
  * Advice for an etcd without a leader. A denial prints it after the advice to bring back the missing members, so "they"

@@ -11,7 +11,7 @@ interface ClusterGroup {
 }
 
 /** Names no pod to replace: pods that were added to a cluster of one can form a larger cluster that is empty. */
-const ADVICE = `before you replace a pod, check which cluster has your data: it may be the smaller one. If you have just added replicas, scale back: not every chart can add members. If the clusters are meant to be separate, make the EtcdGuard's selector match only one of them. See ${formatRepairLink('a-member-has-founded-its-own-cluster')}`;
+const ADVICE = `before you replace a pod, check which cluster has your data: it may be the smaller one. If you have just added replicas, scale back: not every chart can add members. If the clusters are meant to be separate, make the EtcdGuard's selector match only one of them. See ${formatRepairLink('a-member-has-bootstrapped-its-own-cluster')}`;
 
 /** Says which of an EtcdGuard's pods belongs to which etcd cluster, and what to do about there being several. */
 export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | null): {
@@ -51,7 +51,7 @@ export function describeVolumesOfAnotherCluster(
   const ids = formatNames([...new Set(others.map(({ clusterId }) => clusterId))]);
   return {
     cause: `the volumes of ${names} belong to another etcd cluster (cluster id ${ids}) than the one with a quorum (cluster id ${view.clusterId})`,
-    advice: `before you add or replace a member, check which cluster has your data: the one with the quorum may be empty. See ${formatRepairLink('a-member-has-founded-its-own-cluster')}`,
+    advice: `before you add or replace a member, check which cluster has your data: the one with the quorum may be empty. See ${formatRepairLink('a-member-has-bootstrapped-its-own-cluster')}`,
   };
 }
 

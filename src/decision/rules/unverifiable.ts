@@ -321,7 +321,7 @@ function suggestNextSteps(context: MessageContext): readonly Advice[] {
   if (context.view?.memberListState === 'conflicting')
     return [[describeSeveralClusters(context.situation.answers).advice]];
   if (answersForAnotherCluster(context)) {
-    const link = formatRepairLink('a-member-has-founded-its-own-cluster');
+    const link = formatRepairLink('a-member-has-bootstrapped-its-own-cluster');
     return [[`check what it runs, and which cluster it has joined: see ${link}`]];
   }
   return suggestStepsForMembers(context);

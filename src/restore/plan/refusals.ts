@@ -100,7 +100,7 @@ A restore would split it into two clusters that both accept writes. Stop those m
     case 'no-room':
       return `not every volume has enough free space for the restore:
 ${refusal.volumes.map(formatShortage).join('\n')}
-Enlarge these PVCs, or delete what earlier restores have left on them: docs/repair.md#delete-the-old-data`;
+Enlarge these PVCs, or delete what earlier restores have left on them: docs/lost-quorum.md#delete-the-old-data`;
     case 'volume-full':
       return formatFullVolume(refusal, target);
     case 'over-quota':

@@ -164,7 +164,7 @@ test.each([
 
 // Kubernetes deletes the pods of a deleted Node by itself, and the StatefulSet may not have recreated them yet.
 test('the steps that replace a member tolerate a pod that is already gone', async () => {
-  const sections = (await read('members.md')).match(/```sh node.+?\n##/gs) ?? [];
+  const sections = (await read('members.md')).match(/```sh (node|pending).+?\n##/gs) ?? [];
   expect(sections).toHaveLength(2);
   for (const steps of sections) {
     const deletions = steps.match(/kubectl delete pod [^`&\n]+/g);

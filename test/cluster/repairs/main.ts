@@ -11,8 +11,8 @@ import { SCENARIOS } from './scenarios/all.ts';
 
 const USAGE = `scripts/e2e-repairs.sh [--context NAME] [SCENARIO...]
 
-Breaks etcd in each way that docs/repair.md describes, and repairs it with scripts/restore.sh and the commands of that
-page. Then it checks that each member has every key, and that etcd is protected as before.
+Breaks etcd in each way that docs/repair.md lists, and repairs it with scripts/restore.sh and the commands of the
+manual. Then it checks that each member has every key, and that etcd is protected as before.
 
 Scenarios (by default, all). Each creates the namespace e2e-SCENARIO, and deletes it again:
 ${SCENARIOS.map(({ name, summary }) => `  ${name.padEnd(14)}${summary}`).join('\n')}

@@ -6,7 +6,6 @@ import { addToPath, quote } from '../driver/context.ts';
 import type { Outcome, RunOptions } from '../driver/programs.ts';
 import { getScope } from '../driver/scope.ts';
 import type { Terminal } from '../driver/terminal.ts';
-import { pause } from '../driver/wait.ts';
 import type { RepairedEtcd } from './etcd.ts';
 import { retry } from './retry.ts';
 
@@ -37,16 +36,17 @@ export function answerPrompts(...answers: readonly string[]): FollowOptions {
   return { env: { HOME: home, KUBERC: '' }, input: answers.map((answer) => `${answer}\n`).join('') };
 }
 
-/** Puts the page's `etcd-guard restore NAME -n NS` in the PATH, as the script that builds and runs it. */
+/** Puts `etcd-guard` in the PATH. The pages' `etcd-guard restore NAME -n NS` becomes the script that builds and runs it. */
 export function installCommand(checkout: string): void {
-  const script = `[ "$1 $3" = 'restore -n' ] || { echo "an unknown command: etcd-guard $*" >&2; exit 2; }
+  const main = `${quote(process.execPath)} ${quote(join(checkout, 'src/main.ts'))}`;
+  const script = `[ "$1 $3" = 'restore -n' ] || exec ${main} "$@"
 name="$2" namespace="$4"
 shift 4
 exec ${quote(join(checkout, 'scripts/restore.sh'))} "$namespace" "$name" "$@"`;
   addToPath('etcd-guard', script);
 }
 
-/** Somebody who follows docs/repair.md or docs/members.md. */
+/** Somebody who follows the repair pages. */
 export class Page {
   readonly #etcd: RepairedEtcd;
   readonly #terminal: Terminal;
@@ -94,15 +94,6 @@ export class Page {
   /** Pastes a block that opens a shell in a pod, and types the commands there. Returns what the terminal has shown. */
   typeInShell(block: BlockId, words: Words, commands: string): Promise<string> {
     return this.#terminal.interact(this.#read(block, words), /see a command prompt/, `${commands}exit\n`);
-  }
-
-  /** Runs the command that etcd-guard prints when it denies the deletion of the pod's PVC. */
-  async pasteReplacement(pod: string): Promise<void> {
-    const advice = /^Next: to replace the member and its volume.*:\n(.+)/m;
-    const [, command = ''] = await this.watch('docs/members.md:refusal', { PVC: `data-${pod}` }, advice);
-    // etcd changes its member list only once all members have been connected for five seconds.
-    await pause(5_000);
-    await this.#terminal.paste(command);
   }
 
   #read(block: BlockId, words: Words): string {

@@ -4,10 +4,8 @@ import { MEMBERS } from '../../driver/etcd.ts';
 import { findMemberRow } from '../../driver/member-table.ts';
 import { getNode } from '../../driver/pods.ts';
 import { kubectl } from '../../driver/programs.ts';
-import { defer } from '../../driver/scope.ts';
 import { findPrintedBlocks } from '../../driver/terminal.ts';
 import { pause, waitUntil } from '../../driver/wait.ts';
-import { inAuditMode } from '../mode.ts';
 import { awaitHealthyVoters, awaitProtection } from '../protection.ts';
 import { keepingQuorum } from '../quorum.ts';
 import { RepairTerminal } from '../repair-terminal.ts';
@@ -50,7 +48,7 @@ async function loseQuorum(stage: Stage, terminal: RepairTerminal, survivor: stri
   await kubectl('annotate', 'pods,pvc', '--all', '-n', stage.etcd.namespace, expired);
   const lost = await loseNodes(stage, others, loss);
   await assert.rejects(terminal.follow('docs/repair.md:quorum', { POD: survivor }), /is unhealthy/);
-  const listing = await terminal.follow('docs/repair.md:show');
+  const listing = await terminal.follow('docs/lost-quorum.md:show');
   const [block = '', restore = '', ...more] = findPrintedBlocks(listing);
   assert.match(listing, new RegExp(`^${survivor} +\\d+ +\\d+`, 'm'), "the listing lacks the survivor's keys");
   assert.deepEqual(more, [], 'the listing has more than one block and one restore');
@@ -95,7 +93,7 @@ async function listRetainedVolumes({ cluster, etcd }: Stage): Promise<string[]> 
 /** Long enough for a pod to start, or for a rollout to delete one. */
 const SLOW_USER_MS = 8_000;
 
-/** Follows "Replace a member" with a pause after each command. No other member may restart before the last step. */
+/** Follows "Replace a member by hand" with a pause after each command. No other member may restart before the last step. */
 async function replaceSlowly(stage: Stage, member: string): Promise<void> {
   const { etcd, writer } = stage;
   const others = MEMBERS.filter((name) => name !== member);
@@ -120,34 +118,20 @@ async function replaceSlowly(stage: Stage, member: string): Promise<void> {
   });
 }
 
-/** A rollout reaches etcd-0 last. Its Node is deleted, so a Pending pod with the old template exists from the start. */
-function replaceInAuditMode(stage: Stage): Promise<void> {
-  const { nodes, etcd } = stage;
-  return inAuditMode(stage, async () => {
-    const node = getNode(etcd.pods.get('etcd-0'));
-    defer(() => nodes.reset());
-    await nodes.kill(node);
-    await kubectl('delete', 'node', node);
-    await Promise.all(nodes.spare.map((spare) => nodes.uncordon(spare)));
-    await waitUntil('etcd-0 is Pending', () => etcd.pods.get('etcd-0')?.status?.phase === 'Pending');
-    await replaceSlowly(stage, 'etcd-0');
-  });
-}
-
 async function replaceLostMember(stage: Stage): Promise<void> {
   const { nodes, guard, etcd } = stage;
   const terminal = new RepairTerminal(etcd.namespace);
   const [node = ''] = await loseNodes(stage, ['etcd-1'], 'kill');
   await nodes.scheduleOnlyOn(nodes.all);
-  const listing = await terminal.follow('docs/repair.md:show');
+  const listing = await terminal.follow('docs/lost-quorum.md:show');
   assert.match(listing, /members\.md/);
   assert.deepEqual(findPrintedBlocks(listing), [], 'the listing prints commands although etcd has a quorum');
-  await terminal.follow('docs/members.md:backup', { VIA: 'etcd-0', FILE: 'backup.db' });
+  await terminal.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'backup.db' });
   assert.deepEqual(terminal.listFiles(), ['backup.db']);
   await replaceSlowly(stage, 'etcd-1');
 
   // The taint comes last, to show that local volumes don't need it.
-  await terminal.follow('docs/repair.md:taint', { NODE: node });
+  await terminal.follow('docs/lost-quorum.md:taint', { NODE: node });
   await waitUntil(`no replica is left on ${node}`, () =>
     [...guard.pods.values()].every((pod) => getNode(pod) !== node),
   );
@@ -195,17 +179,17 @@ async function restoreToOneMember(stage: Stage, survivor: string): Promise<void>
   const terminal = new RepairTerminal(etcd.namespace);
   const { lost } = await loseQuorum(stage, terminal, survivor, 'kill');
   const listing = await waitUntil("the listing gives the scheduler's reason", async () => {
-    const output = await terminal.follow('docs/repair.md:show');
+    const output = await terminal.follow('docs/lost-quorum.md:show');
     return output.match(/The scheduler says/g)?.length === 2 && output;
   });
   assert.match(listing, /#no-spare-node/);
   assert.doesNotMatch(listing, /delete/, 'the listing suggests a deletion again');
 
   const [file = ''] = terminal.listFiles();
-  await terminal.follow('docs/repair.md:shrink');
+  await terminal.follow('docs/lost-quorum.md:shrink');
   await (survivor === 'etcd-0'
-    ? terminal.follow('docs/repair.md:single')
-    : terminal.follow('docs/repair.md:other', { FILE: file }));
+    ? terminal.follow('docs/lost-quorum.md:single')
+    : terminal.follow('docs/lost-quorum.md:other', { FILE: file }));
   await writer.awaitWrite();
   await writer.verify(['etcd-0']);
 
@@ -213,17 +197,16 @@ async function restoreToOneMember(stage: Stage, survivor: string): Promise<void>
   const { items } = await cluster.request<V1PersistentVolumeClaimList>('GET', `${etcd.path}/persistentvolumeclaims`);
   const old = items.filter(({ metadata, status }) => metadata?.name !== 'data-etcd-0' && status?.phase === 'Bound');
   for (const { metadata, spec } of old) {
-    await terminal.follow('docs/repair.md:aside', { PVC: metadata?.name ?? '', VOLUME: spec?.volumeName ?? '' });
+    await terminal.follow('docs/lost-quorum.md:aside', { PVC: metadata?.name ?? '', VOLUME: spec?.volumeName ?? '' });
   }
-  await terminal.follow('docs/repair.md:grow');
-  await terminal.follow('docs/repair.md:regrow');
+  await terminal.follow('docs/lost-quorum.md:grow');
+  await terminal.follow('docs/lost-quorum.md:regrow');
   await awaitHealthyVoters(stage, MEMBERS.length);
   await terminal.follow('docs/members.md:resume');
 }
 
 export const REPAIRS: readonly Scenario[] = [
   { name: 'repair-one-lost', spareNodes: 1, run: keepingNodes(replaceLostMember) },
-  { name: 'repair-in-audit-mode', spareNodes: 1, run: replaceInAuditMode },
   { name: 'repair-two-lost', spareNodes: 2, run: keepingNodes((stage) => restoreOnSpareNodes(stage, 'kill')) },
   { name: 'repair-two-cut-off', spareNodes: 2, run: keepingNodes((stage) => restoreOnSpareNodes(stage, 'cut')) },
   { name: 'repair-no-spare', run: keepingNodes((stage) => restoreToOneMember(stage, 'etcd-0')) },

@@ -20,7 +20,7 @@ const NEW_PASSWORD = String.raw`latest"pass'$HOME\n:%s`;
 /** As in Bitnami's chart. */
 const KEY = 'etcd-root-password';
 
-/** Follows "Replace a member" from its first step to its last, for the leader. */
+/** Follows "Replace a member by hand" from its first step to its last, for the leader. */
 async function replaceLeader(site: Site): Promise<void> {
   const { etcd, terminal } = site;
   const page = new Page(etcd, terminal);
@@ -28,13 +28,13 @@ async function replaceLeader(site: Site): Promise<void> {
   const oldUid = await readClaimUid();
   await transferLeadership(etcd, 'etcd-2');
   writeFileSync(join(terminal.directory, 'old.txt'), `${OLD_PASSWORD}\n`);
-  page.addOptions('etcdctl', readBlock('docs/members.md:tls'));
-  page.addOptions('etcdctl', readBlock('docs/members.md:login', { SECRET: 'etcd-login', KEY }));
+  page.addOptions('etcdctl', readBlock('docs/repair.md:tls'));
+  page.addOptions('etcdctl', readBlock('docs/repair.md:login', { SECRET: 'etcd-login', KEY }));
   page.addOptions('etcd-guard restore NAME -n NS', '--password-file old.txt');
 
-  await page.watch('docs/members.md:quorum', { VIA }, /is healthy/);
+  await page.watch('docs/repair.md:quorum', { POD: VIA }, /is healthy/);
   assert.match(await page.follow('docs/members.md:show'), /^etcd-0 +\d+ +100 /m);
-  await page.follow('docs/members.md:backup', { VIA, FILE: 'backup.db' });
+  await page.follow('docs/repair.md:save', { POD: VIA, FILE: 'backup.db' });
   assert.ok(terminal.listFiles().includes('backup.db'));
   await page.follow('docs/members.md:prepare');
   await page.follow('docs/members.md:handoff', { POD: 'etcd-2' });
@@ -46,16 +46,16 @@ async function replaceLeader(site: Site): Promise<void> {
 }
 
 async function changePassword({ etcd, terminal, page }: Site): Promise<void> {
-  const { user, password } = JSON.parse(await page.follow('docs/repair.md:secret'));
+  const { user, password } = JSON.parse(await page.follow('docs/alarms-and-credentials.md:secret'));
   assert.deepEqual(
     { user, password: { ...password, name: 'etcd' } },
-    JSON.parse(readShownOutput('docs/repair.md:secret')),
+    JSON.parse(readShownOutput('docs/alarms-and-credentials.md:secret')),
   );
   const words = { VIA, USER: user, SECRET: password.name, KEY: password.key, FILE: 'new.txt' };
   const change = (text: string) => {
     writeFileSync(join(terminal.directory, 'new.txt'), text);
     // The trace shows the arguments of each command.
-    return page.attempt('docs/repair.md:password', words, { env: { SHELLOPTS: 'xtrace' } });
+    return page.attempt('docs/alarms-and-credentials.md:password', words, { env: { SHELLOPTS: 'xtrace' } });
   };
   page.addOptions('etcdctl', readBlock('docs/repair.md:tls'));
 
@@ -74,13 +74,13 @@ async function changePassword({ etcd, terminal, page }: Site): Promise<void> {
 
 export const credentials: Scenario = {
   name: 'credentials',
-  summary: 'a new CA, a member is replaced with TLS and a password, and a new password',
+  summary: 'a new CA, a member is replaced by hand with TLS and a password, and a new password',
   keeps: ['first'],
   async run(site) {
     const { etcd, page } = site;
     await installWithTls(etcd, { env: { ETCD_BCRYPT_COST: '4' } });
     await makeCertificates(etcd, 'other-authority');
-    await page.follow('docs/repair.md:authority', { PODS: etcd.members.join(' ') });
+    await page.follow('docs/alarms-and-credentials.md:authority', { PODS: etcd.members.join(' ') });
     await checkKeys(etcd, ['first']);
 
     await enableAuthentication(etcd, OLD_PASSWORD, KEY);
@@ -91,9 +91,6 @@ export const credentials: Scenario = {
     // The last --user counts.
     etcd.etcdctlFlags.push(`--user=root:${NEW_PASSWORD}`);
     await settle(etcd);
-    // The printed command reads the Secret that the EtcdGuard names.
-    await page.pasteReplacement('etcd-2');
-    await resumeUpdates(site);
   },
 };
 

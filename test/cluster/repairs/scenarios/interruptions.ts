@@ -38,7 +38,7 @@ export const interrupted: Scenario = {
     });
     await expect(UNFINISHED, /have the restored data/, interruptAfter(`*"patch statefulset"*'"check '*`));
     await expect(UNFINISHED, /have the restored data/, interruptAfter('*"patch pod etcd-0"*'));
-    await page.follow('docs/repair.md:snapshot', { FILE: 'saved.db' });
+    await page.follow('docs/lost-quorum.md:snapshot', { FILE: 'saved.db' });
     await checkKeys(etcd, ['first']);
     await awaitObjects(etcd, before);
 

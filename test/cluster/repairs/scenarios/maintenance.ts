@@ -1,4 +1,4 @@
-// Repairs of docs/repair.md that need no restore.
+// Repairs that need no restore.
 import assert from 'node:assert/strict';
 import { findMemberRow } from '../../driver/member-table.ts';
 import { waitUntil } from '../../driver/wait.ts';
@@ -10,15 +10,6 @@ import { retry } from '../retry.ts';
 import type { Scenario, Site } from '../scenario.ts';
 import { resumeUpdates, transferLeadership, VIA } from '../steps.ts';
 
-async function replaceLeader(site: Site): Promise<void> {
-  const { etcd, page } = site;
-  // With the strategy as Helm charts write it, and the pod that a rollout reaches last.
-  await etcd.setStrategy({ rollingUpdate: null });
-  await transferLeadership(etcd, 'etcd-0');
-  await page.pasteReplacement('etcd-0');
-  await resumeUpdates(site);
-}
-
 async function removeMemberWithoutPod({ etcd, page }: Site): Promise<void> {
   const add = ['member', 'add', 'etcd-3', `--peer-urls=${etcd.getPeerUrl('etcd-3')}`];
   await retry('etcd-3 is added', () => etcd.etcdctl(VIA, add));
@@ -26,22 +17,24 @@ async function removeMemberWithoutPod({ etcd, page }: Site): Promise<void> {
   await page.repeat('docs/members.md:remove', { VIA, ID: id });
 }
 
-/** Omits the block `prepare`, because `replaceLeader` has already changed the pod template. */
-async function clearCorruptAlarm({ etcd, page }: Site): Promise<void> {
+async function clearCorruptAlarm(site: Site): Promise<void> {
+  const { etcd, page } = site;
+  await transferLeadership(etcd, VIA);
   const id = await etcd.readMemberId('etcd-2');
   await raiseCorruptAlarm(etcd, 'etcd-2');
-  await page.watch('docs/repair.md:alarms', { VIA }, /CORRUPT/);
+  await page.watch('docs/alarms-and-credentials.md:alarms', { VIA }, /CORRUPT/);
   await page.watch('docs/repair.md:quorum', { POD: VIA }, /Active Alarm/);
-  await page.follow('docs/repair.md:hashes', { VIA });
+  await page.follow('docs/alarms-and-credentials.md:hashes', { VIA });
+  await page.follow('docs/members.md:prepare');
   await page.repeat('docs/members.md:remove', { VIA, ID: id });
-  await page.repeat('docs/repair.md:disarm', { VIA });
+  await page.repeat('docs/alarms-and-credentials.md:disarm', { VIA });
   await page.repeat('docs/members.md:add', {
     VIA,
     POD: 'etcd-2',
     PVC: 'data-etcd-2',
     URL: etcd.getPeerUrl('etcd-2'),
   });
-  await checkKeys(etcd, ['first']);
+  await resumeUpdates(site);
 }
 
 async function exceedQuota(etcd: RepairedEtcd): Promise<void> {
@@ -54,28 +47,30 @@ async function exceedQuota(etcd: RepairedEtcd): Promise<void> {
 
 async function clearNoSpaceAlarm({ etcd, page }: Site): Promise<void> {
   await exceedQuota(etcd);
-  await page.watch('docs/repair.md:alarms', { VIA }, /NOSPACE/);
+  await page.watch('docs/alarms-and-credentials.md:alarms', { VIA }, /NOSPACE/);
   await page.watch('docs/repair.md:quorum', { POD: VIA }, /Active Alarm/);
-  await page.follow('docs/repair.md:nospace', { VIA, REVISION: await etcd.readStatus(VIA, 'Revision') });
-  await page.follow('docs/repair.md:disarm', { VIA });
+  await page.follow('docs/alarms-and-credentials.md:nospace', {
+    VIA,
+    REVISION: await etcd.readStatus(VIA, 'Revision'),
+  });
+  await page.follow('docs/alarms-and-credentials.md:disarm', { VIA });
 }
 
 async function raiseQuota({ etcd, page }: Site): Promise<void> {
   await exceedQuota(etcd);
-  await page.watch('docs/repair.md:alarms', { VIA }, /NOSPACE/);
+  await page.watch('docs/alarms-and-credentials.md:alarms', { VIA }, /NOSPACE/);
   await etcd.kubectl('set', 'env', 'statefulset/etcd', '-c', 'etcd', 'ETCD_QUOTA_BACKEND_BYTES=1073741824');
   await etcd.kubectl('rollout', 'status', 'statefulset/etcd', '--timeout=5m');
-  await page.follow('docs/repair.md:disarm', { VIA });
+  await page.follow('docs/alarms-and-credentials.md:disarm', { VIA });
   await putMegabyte(etcd, 'large');
 }
 
 export const members: Scenario = {
   name: 'members',
-  summary: 'members are replaced and removed, and alarms are cleared',
+  summary: 'a member without a pod is removed, and alarms are cleared',
   keeps: ['first'],
   async run(site) {
     await install(site.etcd, { sidecar: true, env: { ETCD_QUOTA_BACKEND_BYTES: '4194304' } });
-    await replaceLeader(site);
     await removeMemberWithoutPod(site);
     await clearCorruptAlarm(site);
     await clearNoSpaceAlarm(site);
@@ -88,15 +83,15 @@ async function correctLearner({ etcd, page }: Site): Promise<void> {
   const wrongUrl = etcd.getPeerUrl('etcd-3').replace(':2380', ':2390');
   const add = ['member', 'add', 'etcd-3', '--learner', `--peer-urls=${wrongUrl}`];
   await retry('etcd-3 is added', () => etcd.etcdctl(VIA, add));
-  const list = () => page.follow('docs/repair.md:list', { VIA });
-  await page.repeat('docs/repair.md:remove', { VIA, ID: findMemberRow(await list(), 'etcd-3').id });
-  await page.repeat('docs/repair.md:learner', { VIA, POD: 'etcd-3', URL: etcd.getPeerUrl('etcd-3') });
+  const list = () => page.follow('docs/members.md:list', { VIA });
+  await page.repeat('docs/members.md:remove', { VIA, ID: findMemberRow(await list(), 'etcd-3').id });
+  await page.repeat('docs/members.md:learner', { VIA, POD: 'etcd-3', URL: etcd.getPeerUrl('etcd-3') });
   const table = await list();
   assert.match(table, /etcd-3\.etcd.* true/);
   await page.follow('docs/members.md:prepare');
   await etcd.setInitialCluster([...etcd.members, 'etcd-3']);
   await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=4');
-  await page.repeat('docs/repair.md:promote', { VIA, ID: findMemberRow(table, 'etcd-3').id });
+  await page.repeat('docs/members.md:promote', { VIA, ID: findMemberRow(table, 'etcd-3').id });
   await etcd.awaitHealthyVoters(4);
 }
 
@@ -115,8 +110,8 @@ export const missing: Scenario = {
     await waitUntil('only etcd-0 runs', () => etcd.pods.size === 1 && etcd.isRunning('etcd-0'));
 
     await page.watch('docs/repair.md:quorum', { POD: 'etcd-0' }, /is unhealthy.*context deadline exceeded/);
-    await page.follow('docs/repair.md:parallel', words);
-    await page.follow('docs/repair.md:recreate', words);
+    await page.follow('docs/lost-quorum.md:parallel', words);
+    await page.follow('docs/lost-quorum.md:recreate', words);
     await checkKeys(etcd, ['first']);
     await correctLearner(site);
     await page.follow('docs/members.md:resume');

@@ -1,4 +1,4 @@
-// The commands of the runbooks, docs/operating.md and related pages that run a program in a pod.
+// The commands of the runbooks, docs/operating.md, docs/members.md and related pages that run a program in a pod.
 import type { V1StatefulSet } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { fillIn, readBlock, type BlockId } from '../../../harness/docs/blocks.ts';
@@ -225,16 +225,16 @@ export const shrink: Scenario = {
     const members = await addFourthMember(etcd);
     await etcd.patchGuard({ members: { voters: 4 } });
 
-    const { id } = findMemberRow(await follow(site, 'docs/operating.md:list-members'), 'etcd-3');
+    const { id } = findMemberRow(await follow(site, 'docs/members.md:list'), 'etcd-3');
     // etcd changes its member list only once all members have been connected for five seconds.
-    await retry('etcd-3 is removed', () => follow(site, 'docs/operating.md:remove-member', { ID: id, COUNT: '3' }));
+    await retry('etcd-3 is removed', () => follow(site, 'docs/members.md:remove-member', { ID: id, COUNT: '3' }));
     await waitUntil('etcd-3 is gone', () => !etcd.pods.has('etcd-3'));
     await readUnusedClaim(site, PVC);
-    await follow(site, 'docs/operating.md:delete-pvc', { PVC });
+    await follow(site, 'docs/members.md:delete-pvc', { PVC });
     assert.equal(await etcd.kubectl('get', 'pvc', PVC, '--ignore-not-found'), '');
     await waitUntil('a voter is missed', async () => (await etcd.kubectl('get', 'etcdguards')).includes('VotersLost'));
     await etcd.patchGuard({ members: { voters: 3 } });
-    await follow(site, 'docs/operating.md:hold');
+    await follow(site, 'docs/members.md:hold');
     await etcd.kubectl('set', 'env', 'statefulset/etcd', `ETCD_INITIAL_CLUSTER=${members}`);
     await follow(site, 'docs/members.md:resume');
     await etcd.awaitHealthyVoters(3);

@@ -34,7 +34,7 @@ async function logInForProbes(etcd: RepairedEtcd): Promise<void> {
 async function changePassword({ etcd, terminal }: Site): Promise<void> {
   const words = { NS: etcd.namespace, VIA, USER: 'root', SECRET: 'etcd-login', KEY: 'password', FILE: 'new.txt' };
   const tls = readBlock('docs/repair.md:tls').trim();
-  const commands = readBlock('docs/repair.md:password', words).replace('etcdctl', `etcdctl ${tls}`);
+  const commands = readBlock('docs/alarms-and-credentials.md:password', words).replace('etcdctl', `etcdctl ${tls}`);
   writeFileSync(join(terminal.directory, words.FILE), 'latest\n');
   await assert.rejects(terminal.paste(commands.replace(USER_OPTION, '')), /conflicting env.*ETCDCTL_ENDPOINTS/);
   await assert.rejects(terminal.paste(commands.replace(ENDPOINTS_OPTION, '')), /conflicting env.*ETCDCTL_USER/);
@@ -52,12 +52,12 @@ export const probes: Scenario = {
     await logInForProbes(etcd);
     await switchToOrderedReady(etcd);
 
-    await page.follow('docs/repair.md:parallel', { FILE: 'statefulset.yaml' });
-    await page.follow('docs/repair.md:recreate', { FILE: 'statefulset.yaml' });
+    await page.follow('docs/lost-quorum.md:parallel', { FILE: 'statefulset.yaml' });
+    await page.follow('docs/lost-quorum.md:recreate', { FILE: 'statefulset.yaml' });
     await changePassword(site);
     // A slow reader comes to the next step only now.
     await waitUntil('no pod is ready', () => !etcd.members.some((pod) => isReady(etcd.pods.get(pod))));
-    await page.follow('docs/repair.md:restart');
+    await page.follow('docs/alarms-and-credentials.md:restart');
     page.addOptions('etcdctl', CERTIFICATE_OPTIONS);
     for (const POD of etcd.members) await page.watch('docs/repair.md:quorum', { POD }, /is healthy/);
   },

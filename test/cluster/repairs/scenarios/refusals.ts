@@ -3,6 +3,7 @@ import type { V1StatefulSet } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { defer } from '../../driver/scope.ts';
 import type { RepairedEtcd } from '../etcd.ts';
 import { install, installWithTls } from '../install.ts';
 import { awaitKeys, writeKeys, writeMegabytes } from '../keys.ts';
@@ -99,16 +100,11 @@ export const replaced: Scenario = {
     await writeKeys(etcd, 'since');
     await settle(etcd);
 
-    await page.follow('docs/members.md:prepare');
-    await page.repeat('docs/members.md:remove', { VIA: 'etcd-0', ID: await etcd.readMemberId('etcd-2') });
-    await page.repeat('docs/members.md:add', {
-      VIA: 'etcd-0',
-      POD: 'etcd-2',
-      PVC: 'data-etcd-2',
-      URL: etcd.getPeerUrl('etcd-2'),
-    });
+    const volume = await etcd.kubectl('get', 'pvc', 'data-etcd-2', '-o', 'jsonpath={.spec.volumeName}');
+    const release = { spec: { persistentVolumeReclaimPolicy: 'Delete' } };
+    defer(() => etcd.cluster.patch(`/api/v1/persistentvolumes/${volume}`, release));
+    await page.follow('docs/members.md:replace', { POD: 'etcd-2' }, { input: 'yes\n' });
     await awaitKeys(etcd, 'etcd-2', 'since');
     await restore.expectRefusal(/is gone from etcd-2/, UNDO);
-    await etcd.setStrategy({ type: 'RollingUpdate', rollingUpdate: { partition: 2 } });
   },
 };

@@ -1,4 +1,4 @@
-// The variants of docs/members.md.
+// The variants of "Replace a member by hand" in docs/members.md.
 import type { V1ConfigMap } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { stringify } from 'yaml';
@@ -19,27 +19,6 @@ import { removeMember, resumeUpdates, transferLeadership, VIA } from '../steps.t
 
 /** Long enough for a crashing container to start again. */
 const RESTART_SECONDS = 20;
-
-export const terminating: Scenario = {
-  name: 'terminating',
-  summary: 'a member whose PVC is Terminating is replaced slowly; a flag sets the state, and a sidecar is the default',
-  keeps: ['first'],
-  async run(site) {
-    const { etcd, page } = site;
-    await install(etcd, { sidecar: true, stateByFlag: true });
-    await transferLeadership(etcd, VIA);
-    await etcd.breakGlass('pvc', 'data-etcd-2');
-    await etcd.kubectl('delete', 'pvc', 'data-etcd-2', '--wait=false');
-    await etcd.kubectl('annotate', 'pod', VIA, '--overwrite', 'kubectl.kubernetes.io/default-container=sidecar');
-
-    page.addOptions('kubectl exec VIA', '-c CONTAINER');
-    await page.follow('docs/members.md:hold');
-    await etcd.setStateFlag('existing');
-    const words = await removeMember(site, 'etcd-2');
-    await page.follow('docs/members.md:add', words, { pauseSeconds: RESTART_SECONDS });
-    await resumeUpdates(site);
-  },
-};
 
 export const declined: Scenario = {
   name: 'declined',
@@ -63,7 +42,7 @@ export const declined: Scenario = {
 
 export const five: Scenario = {
   name: 'five',
-  summary: 'two of five members are replaced',
+  summary: 'two of five members are replaced; a sidecar is the default container',
   size: 5,
   keeps: ['first'],
   async run(site) {
@@ -72,7 +51,9 @@ export const five: Scenario = {
     await install(etcd, { sidecar: true, env, set: { replicas: 5 } });
     await crash(etcd, 'etcd-3');
     await crash(etcd, 'etcd-4');
+    await etcd.kubectl('annotate', 'pod', VIA, '--overwrite', 'kubectl.kubernetes.io/default-container=sidecar');
 
+    page.addOptions('kubectl exec VIA', '-c CONTAINER');
     await page.follow('docs/members.md:prepare');
     const first = await removeMember(site, 'etcd-3');
     const second = await removeMember(site, 'etcd-4');
@@ -93,7 +74,7 @@ export const stray: Scenario = {
     const { etcd, page } = site;
     await install(etcd);
     await transferLeadership(etcd, VIA);
-    await page.follow('docs/repair.md:hold');
+    await page.follow('docs/members.md:hold');
     await etcd.setInitialCluster(['etcd-2']);
     await etcd.breakGlass('pvc', 'data-etcd-2');
     await etcd.breakGlass('pod', 'etcd-2');
@@ -126,7 +107,7 @@ export const bitnami: Scenario = {
     await loseVolume(etcd);
 
     const login = { SECRET: 'etcd-login', KEY: String.raw`root\.password` };
-    page.addOptions('etcdctl', readBlock('docs/members.md:login', login));
+    page.addOptions('etcdctl', readBlock('docs/repair.md:login', login));
     await page.follow('docs/members.md:prepare');
     const { metadata } = await etcd.readPod('etcd-2');
     await page.follow('docs/members.md:pending', words);

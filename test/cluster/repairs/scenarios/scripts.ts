@@ -78,7 +78,7 @@ export const forced: Scenario = {
     await awaitKeys(etcd, 'etcd-0', 'first');
     await crash(etcd, 'etcd-1');
     await crash(etcd, 'etcd-2');
-    const printLog = readInlineCode('docs/repair.md', 'kubectl logs', { POD: 'etcd-2', NS: etcd.namespace });
+    const printLog = readInlineCode('docs/lost-quorum.md', 'kubectl logs', { POD: 'etcd-2', NS: etcd.namespace });
     await retry('the log has the cause', async () => assert.match(await terminal.paste(printLog), /proxy/));
     // Somebody has tried to bring etcd back with that flag.
     await etcd.setStrategy({ type: 'OnDelete', rollingUpdate: null });
@@ -92,7 +92,7 @@ export const forced: Scenario = {
     await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'saved.db' });
     await page.follow('docs/overrides.md:break-glass', { POD: 'etcd-0', REASON: 'new template' });
     await replacePod('etcd-0');
-    await page.follow('docs/repair.md:survivor', { POD: 'etcd-0' }, { input: 'yes\n' });
+    await page.follow('docs/lost-quorum.md:survivor', { POD: 'etcd-0' }, { input: 'yes\n' });
     await resumeUpdates(site);
   },
 };
