@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { delimiter } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { REPLACEMENT_STEPS } from '../../src/cli/explain/replacement.ts';
 import { RestoreKubectl } from '../../src/restore/io/kubectl.ts';
 import { LOCK_ANNOTATION } from '../../src/repair/lock.ts';
 import { formatRecovery } from '../../src/restore/plan/recovery-steps.ts';
@@ -104,11 +103,6 @@ class Release {
   }
 }
 
-/** Returns the commands of `etcd-guard explain` that change the StatefulSet. */
-function listExplainedCommands(): string {
-  return REPLACEMENT_STEPS.flatMap((step) => step.match(/(?<=`)kubectl [^`]*statefulset[^`]*/g) ?? []).join('\n');
-}
-
 /** Returns the block that `etcd-guard restore` prints if OrderedReady keeps a pod from being created. */
 function printParallelBlock(namespace: string): string {
   const steps = formatRecovery(
@@ -140,11 +134,6 @@ interface Repair {
 const revertsTo = (values: Values): unknown => expect.objectContaining(values);
 const failsWith = (error: RegExp): unknown => expect.stringMatching(error);
 
-const STATE_CHANGE = {
-  repaired: { stateVariable: 'existing' },
-  withHelm3: revertsTo({ stateVariable: 'new' }),
-  withHelm4: failsWith(/conflict with "kubectl-set".*ETCD_INITIAL_CLUSTER_STATE/),
-};
 const POLICY_CHANGE = {
   installed: { policy: 'OrderedReady' },
   repaired: { policy: 'Parallel' },
@@ -156,15 +145,9 @@ const REPAIRS: readonly Repair[] = [
   {
     title: '"Replace a member by hand"',
     run: (release) => release.follow('docs/members.md:prepare', 'docs/members.md:resume'),
-    ...STATE_CHANGE,
-  },
-  {
-    title: 'the steps of explain',
-    async run(release) {
-      await release.paste(listExplainedCommands());
-      await release.follow('docs/members.md:resume');
-    },
-    ...STATE_CHANGE,
+    repaired: { stateVariable: 'existing' },
+    withHelm3: revertsTo({ stateVariable: 'new' }),
+    withHelm4: failsWith(/conflict with "kubectl-set".*ETCD_INITIAL_CLUSTER_STATE/),
   },
   {
     title: '"Pods are missing"',
@@ -291,7 +274,7 @@ test('Helm 4 changes a repaired field with --force-conflicts, and needs that fla
 test.each([
   ['"Replace a member by hand"', readBlock('docs/members.md:prepare')],
   ['"Grow back"', readBlock('docs/lost-quorum.md:grow')],
-  ['explain', listExplainedCommands()],
+  ['"Add a member"', readBlock('docs/members.md:join', { MEMBERS: 'more', COUNT: '4' })],
 ])('the commands of %s give a sidecar no variable of etcd', async (_, commands) => {
   const release = await Release.install(4);
   await release.paste(commands);
