@@ -561,10 +561,10 @@ spec:
                   description: >-
                     The reason of the most severe condition that is not True. Absent if there is none. The
                     order of severity is DataKept, RestoreFinished, Accepted, InForce, Writable,
-                    Progressing, Reachable, Healthy (without a leader), ServiceFound, Healthy, Resilient
-                    (lost voters, or a learner that is behind), OverridesEnded, Resilient, Injects,
-                    Authenticated. Until a quorum has been seen, Injects comes right after InForce, because
-                    the EtcdGuard may exist only for injection.
+                    Progressing, Reachable, Healthy (without a leader), ServiceFound, ReplacementFinished,
+                    Healthy, Resilient (lost voters, or a learner that is behind), OverridesEnded,
+                    Resilient, Injects, Authenticated. Until a quorum has been seen, Injects comes right
+                    after InForce, because the EtcdGuard may exist only for injection.
                   minLength: 1
                   maxLength: 1024
                   pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$'
@@ -1016,9 +1016,9 @@ spec:
                     Progressing: etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service
                     does not exist. Authenticated: etcd has authentication on, and spec.members.auth is not
                     set. RestoreFinished: a run of etcd-guard restore is in progress, or was interrupted.
-                    OverridesEnded: one of the pods or PVCs has an active break-glass annotation. Auditing
-                    is present only in audit mode, and is then True. In that mode, the other conditions
-                    describe what would be protected.
+                    ReplacementFinished: the same for etcd-guard replace. OverridesEnded: one of the pods or
+                    PVCs has an active break-glass annotation. Auditing is present only in audit mode, and
+                    is then True. In that mode, the other conditions describe what would be protected.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:
@@ -1030,7 +1030,7 @@ spec:
                         description: >-
                           Reachable, Healthy, Accepted, Resilient, InForce, DeletionProtected, Injects,
                           DataKept, Writable, Progressing, ServiceFound, Authenticated, RestoreFinished,
-                          OverridesEnded or Auditing.
+                          ReplacementFinished, OverridesEnded or Auditing.
                         minLength: 1
                         maxLength: 316
                       status:

@@ -110,6 +110,8 @@ export interface GuardForRules {
 export interface Guard extends GuardForRules {
   /** Set if the status shows that all voters were healthy within the last two minutes. */
   readonly wasJustHealthy?: true;
+  /** Set if the status shows an unfinished run of `etcd-guard replace`. */
+  readonly isReplacing?: true;
   /**
    * The StatefulSets that own the pods. Looked up only while a pod is terminating or stopped, a member has no pod,
    * or no quorum answers.

@@ -201,7 +201,7 @@ function buildConditions(
         }
       : {
           Reachable: buildReachableCondition(cluster),
-          ...buildMemberConditions(cluster),
+          ...buildMemberConditions(cluster, extras.ReplacementFinished !== null),
           Writable: buildWritableCondition(cluster.view),
         }),
   };
@@ -242,6 +242,7 @@ export function withTransitionTimes(
  * - Reachable precedes Healthy, because the health of an unreachable cluster is unknown.
  * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy. ServiceFound follows NoLeader and
  *   LeaderUnclear, so that it does not hide a lost quorum.
+ * - ReplacementFinished precedes Healthy too, because a replacement explains an unhealthy or a missing voter.
  * - OverridesEnded follows the problems of etcd's health, for whose repair an override is usually set.
  * - TooFewVoters and the entries after it are last, because they may stay for good and would hide what follows them.
  */
@@ -257,6 +258,7 @@ const SEVERITY_ORDER: readonly string[] = [
   'LeaderUnclear',
   'VolumesOfAnotherCluster',
   'ServiceFound',
+  'ReplacementFinished',
   'Healthy',
   'Resilient',
   'OverridesEnded',
@@ -331,10 +333,13 @@ function compareByPodName(a: ObservedMember, b: ObservedMember): number {
 }
 
 /** Builds Healthy and Resilient. Neither is True beside the data of another cluster, which may be the real one. */
-function buildMemberConditions(cluster: ObservedCluster): Readonly<Record<'Healthy' | 'Resilient', ConditionState>> {
+function buildMemberConditions(
+  cluster: ObservedCluster,
+  isReplacing: boolean,
+): Readonly<Record<'Healthy' | 'Resilient', ConditionState>> {
   const Healthy = buildHealthyCondition(cluster.view);
   const otherCluster = describeVolumesOfAnotherCluster(cluster.view, cluster);
-  if (otherCluster === null) return { Healthy, Resilient: buildResilientCondition(cluster) };
+  if (otherCluster === null) return { Healthy, Resilient: buildResilientCondition(cluster, isReplacing) };
   const condition = buildFalseCondition(
     'VolumesOfAnotherCluster',
     `${otherCluster.cause}. Next: ${otherCluster.advice}`,
@@ -342,14 +347,18 @@ function buildMemberConditions(cluster: ObservedCluster): Readonly<Record<'Healt
   return { Healthy: Healthy.status === 'True' ? condition : Healthy, Resilient: condition };
 }
 
-function buildResilientCondition({ view, pods, placement }: ObservedCluster): ConditionState {
+function buildResilientCondition({ view, pods, placement }: ObservedCluster, isReplacing: boolean): ConditionState {
   if (view.memberListState !== 'agreed') return UNKNOWN_CONDITION;
   const weaknesses = findWeaknesses(view, pods, placement);
   const [mostSevere] = weaknesses;
   if (mostSevere === undefined) {
     return buildTrueCondition('LossTolerated', 'there are enough voters to lose one, and no learner is behind');
   }
-  return buildFalseCondition(mostSevere.reason, weaknesses.map(({ sentence }) => sentence).join('; '));
+  // An unfinished replacement adds the missing voter itself.
+  const sentences = weaknesses.map(({ sentence, addAdvice }) =>
+    addAdvice === undefined || isReplacing ? sentence : `${sentence}: ${addAdvice}`,
+  );
+  return buildFalseCondition(mostSevere.reason, sentences.join('; '));
 }
 
 function buildReachableCondition(cluster: ObservedCluster): ConditionState {

@@ -27,6 +27,8 @@ interface Weakness {
     | 'QuorumOnOneNode';
   /** The explanation, without a trailing full stop. */
   readonly sentence: string;
+  /** The advice to add voters, which continues the sentence. */
+  readonly addAdvice?: string;
 }
 
 /**
@@ -92,14 +94,13 @@ function checkTooFewVoters(view: ClusterView, pods: readonly Pick<PodFacts, 'nam
   const verb = podsWithoutMember.length === 1 ? 'runs' : 'run';
   const suffix = podsWithoutMember.length === 0 ? '' : ` (${formatNames(podsWithoutMember)} ${verb} no member)`;
   const [advice] = buildAddMembersAdvice(`add members until there are ${MIN_RESILIENT_VOTERS}`, pods);
-  const sentence = `etcd stops with the loss of ${subject}: ${advice}${suffix}`;
-  return [{ reason: 'TooFewVoters', sentence }];
+  return [{ reason: 'TooFewVoters', sentence: `etcd stops with the loss of ${subject}`, addAdvice: advice + suffix }];
 }
 
 function checkVotersLost({ voters, expectedVoters }: ClusterView): readonly Weakness[] {
   if (voters >= expectedVoters) return [];
-  const sentence = `etcd has ${voters} of ${expectedVoters} expected voters: add the missing ones`;
-  return [{ reason: 'VotersLost', sentence }];
+  const sentence = `etcd has ${voters} of ${expectedVoters} expected voters`;
+  return [{ reason: 'VotersLost', sentence, addAdvice: 'add the missing ones' }];
 }
 
 function toLearnerWeakness(learner: MemberView): Weakness {

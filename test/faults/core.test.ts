@@ -194,7 +194,11 @@ async function updateStatus(guarded: GuardedStatefulSet): Promise<void> {
 }
 
 const leftovers = [
-  edit('StatefulSet', 'etcd', { metadata: { annotations: { 'etcd-guard.io/restore': 'swap 1 etcd-0' } } }),
+  edit('StatefulSet', 'etcd', {
+    metadata: {
+      annotations: { 'etcd-guard.io/restore': 'swap 1 etcd-0', 'etcd-guard.io/replace': '{"pod":"etcd-2"}' },
+    },
+  }),
   edit(PVC, 'data-etcd-1', { metadata: { annotations: { 'etcd-guard.io/break-glass': 'lost' } } }),
 ];
 const FAILING = { status: 'False', message: 'left over', lastTransitionTime: '2026-03-04T05:06:07Z' };
@@ -202,14 +206,19 @@ const reported = edit('EtcdGuard', 'etcd', {
   status: {
     conditions: [
       { ...FAILING, type: 'RestoreFinished', reason: 'RestoreUnfinished' },
+      { ...FAILING, type: 'ReplacementFinished', reason: 'ReplacementUnfinished' },
       { ...FAILING, type: 'OverridesEnded', reason: 'BreakGlassActive' },
     ],
   },
 });
 
 test.each<ControllerScene>([
-  ['a new restore and override', ['+RestoreFinished', '+OverridesEnded'], ...leftovers],
-  ['a reported restore and override', [], ...leftovers, reported],
+  [
+    'a new restore, replacement and override',
+    ['+RestoreFinished', '+ReplacementFinished', '+OverridesEnded'],
+    ...leftovers,
+  ],
+  ['a reported restore, replacement and override', [], ...leftovers, reported],
   ['reservations', [], oneDown, reserved('etcd-2'), claimReserved],
   ['leftover PVCs', ['-record data-etcd-2'], protect, noSet, noPods, remove(PVC, 'data-etcd-2')],
 ])('no fault makes the status drop anything: %s', async (...scene) => {

@@ -776,6 +776,7 @@ async function annotate(kind: string, name: string, annotations: object): Promis
 }
 
 const recordRestore = (value: string | null) => annotate('StatefulSet', 'etcd', { 'etcd-guard.io/restore': value });
+const recordReplacement = (value: string | null) => annotate('StatefulSet', 'etcd', { 'etcd-guard.io/replace': value });
 const countWrites = () => api.calls.filter(({ verb }) => verb === 'replace').length;
 
 describe('what a repair has left over', () => {
@@ -884,6 +885,71 @@ describe('what a repair has left over', () => {
     api.merge('StatefulSet', 'etcd', TERMINATING);
     await advance(INTERVAL_MS);
     expect(findCondition('RestoreFinished')).toBeUndefined();
+  });
+
+  test('a terminating PVC is shown with the command that replaces its member, if the others are healthy', async () => {
+    api.merge(PVC, 'data-etcd-1', TERMINATING);
+    await advance(INTERVAL_MS);
+    await expectShownEverywhere('DataKept', '`etcd-guard replace etcd-1 -n default`');
+    expect(findCondition('DataKept')?.message).toContain('save a snapshot');
+    etcd.stop('etcd-2');
+    await advance(INTERVAL_MS);
+    await expectShownEverywhere('DataKept', 'explain ClaimTerminating');
+  });
+
+  describe('a replacement', () => {
+    const RECORD = '{"pod":"etcd-2","clusterId":"1"}';
+    const COMMAND = '`etcd-guard replace etcd-2 -n default`';
+    const PENDING = { phase: 'Pending', podIP: undefined, conditions: [] };
+    const removeMember = () => Object.assign(etcd, { members: etcd.members.slice(0, 2) });
+    const putPendingPod = () =>
+      api.put(podObject('etcd-2', { owner: 'etcd', spec: claimingSpec('etcd-2'), status: PENDING }));
+
+    test('is shown with its command until it ends, although etcd is healthy', async () => {
+      await recordReplacement(RECORD);
+      expect(getStatus().reason).toBe('ReplacementUnfinished');
+      await expectShownEverywhere('ReplacementFinished', COMMAND);
+      await recordReplacement(null);
+      expect(getStatus().reason).toBeUndefined();
+    });
+
+    test.each(['{"pod":"$(reboot)etcd-2"}', '{"pod":"other-2"}', '{"pod":["etcd-2"]}', 'null', 'etcd-2'])(
+      'with the record %s is shown without a command that replaces a member',
+      async (record) => {
+        await recordReplacement(record);
+        await expectShownEverywhere('ReplacementFinished', 'names none of');
+        expect(await readNotes()).not.toContain('etcd-guard replace');
+      },
+    );
+
+    test('ranks above an unhealthy voter, and below a lost quorum and a restore', async () => {
+      etcd.stop('etcd-2');
+      await recordReplacement(RECORD);
+      expect(getStatus().reason).toBe('ReplacementUnfinished');
+      expect(findCondition('Healthy')?.reason).toBe('NotAllVotersHealthy');
+      etcd.stop('etcd-1');
+      await advance(INTERVAL_MS);
+      expect(getStatus().reason).toBe('NoAgreedMemberList');
+      expect(JSON.stringify(await readReports())).toContain('restore etcd');
+      await recordRestore('swap 1 etcd-0');
+      expect(getStatus().reason).toBe('RestoreUnfinished');
+    });
+
+    test.each<[string, () => unknown]>([
+      ['its member is removed', removeMember],
+      ['its member is removed, and its pod is gone', () => [removeMember(), api.remove('Pod', 'etcd-2')]],
+      ['its member is removed, and its pod is Pending', () => [removeMember(), putPendingPod()]],
+      ['its member is added, and its pod is gone', () => [etcd.stop('etcd-2'), api.remove('Pod', 'etcd-2')]],
+    ])('is the only repair that status advises while %s', async (_, interrupt) => {
+      const otherRepair = /add (members|the missing)|lower the replicas|undo a scale-down|remove it from etcd/i;
+      interrupt();
+      // Long enough that the member no longer counts as just deleted.
+      await advance(6 * INTERVAL_MS);
+      expect(JSON.stringify(await readReports())).toMatch(otherRepair);
+      await recordReplacement(RECORD);
+      expect(JSON.stringify(await readReports())).not.toMatch(otherRepair);
+      expect(await readNotes()).toContain(COMMAND);
+    });
   });
 
   test('a user who may not read the StatefulSet sees the stored condition', async () => {

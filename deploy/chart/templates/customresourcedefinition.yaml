@@ -490,7 +490,7 @@ spec:
               description: The cluster as etcd-guard last saw it. To decide on a deletion, etcd-guard queries etcd directly and does not rely on this status, except for disruptedPods.
               properties:
                 conditions:
-                  description: "Reachable: enough members respond to determine the cluster's state. Healthy: there is a leader, and all voters are healthy. Accepted: the spec is valid, no other EtcdGuard selects the pods, and the API server calls the webhook for them. Resilient: the cluster can lose a voter, no learner is behind, the quorum is not known to depend on a single node, and no data is known to be deleted with its pod. Two conditions depend on the policy. InForce (with policy.unknown AllowUntilSeen): a quorum has been seen, so deletions that can't be checked are denied. DeletionProtected (with policy.deletionProtection): at least one PVC is protected. The others are present only when False. Injects: spec.inject has no effect, because the component injection is not installed. DataKept: some members will lose their data with their pods, because their PVCs, or the owner of their PVCs, are being deleted. Writable: etcd has an alarm. Progressing: etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service does not exist. Authenticated: etcd has authentication on, and spec.members.auth is not set. RestoreFinished: a run of etcd-guard restore is in progress, or was interrupted. OverridesEnded: one of the pods or PVCs has an active break-glass annotation. Auditing is present only in audit mode, and is then True. In that mode, the other conditions describe what would be protected."
+                  description: "Reachable: enough members respond to determine the cluster's state. Healthy: there is a leader, and all voters are healthy. Accepted: the spec is valid, no other EtcdGuard selects the pods, and the API server calls the webhook for them. Resilient: the cluster can lose a voter, no learner is behind, the quorum is not known to depend on a single node, and no data is known to be deleted with its pod. Two conditions depend on the policy. InForce (with policy.unknown AllowUntilSeen): a quorum has been seen, so deletions that can't be checked are denied. DeletionProtected (with policy.deletionProtection): at least one PVC is protected. The others are present only when False. Injects: spec.inject has no effect, because the component injection is not installed. DataKept: some members will lose their data with their pods, because their PVCs, or the owner of their PVCs, are being deleted. Writable: etcd has an alarm. Progressing: etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service does not exist. Authenticated: etcd has authentication on, and spec.members.auth is not set. RestoreFinished: a run of etcd-guard restore is in progress, or was interrupted. ReplacementFinished: the same for etcd-guard replace. OverridesEnded: one of the pods or PVCs has an active break-glass annotation. Auditing is present only in audit mode, and is then True. In that mode, the other conditions describe what would be protected."
                   items:
                     properties:
                       lastTransitionTime:
@@ -520,7 +520,7 @@ spec:
                           - Unknown
                         type: string
                       type:
-                        description: Reachable, Healthy, Accepted, Resilient, InForce, DeletionProtected, Injects, DataKept, Writable, Progressing, ServiceFound, Authenticated, RestoreFinished, OverridesEnded or Auditing.
+                        description: Reachable, Healthy, Accepted, Resilient, InForce, DeletionProtected, Injects, DataKept, Writable, Progressing, ServiceFound, Authenticated, RestoreFinished, ReplacementFinished, OverridesEnded or Auditing.
                         maxLength: 316
                         minLength: 1
                         type: string
@@ -655,7 +655,7 @@ spec:
                   format: date-time
                   type: string
                 reason:
-                  description: The reason of the most severe condition that is not True. Absent if there is none. The order of severity is DataKept, RestoreFinished, Accepted, InForce, Writable, Progressing, Reachable, Healthy (without a leader), ServiceFound, Healthy, Resilient (lost voters, or a learner that is behind), OverridesEnded, Resilient, Injects, Authenticated. Until a quorum has been seen, Injects comes right after InForce, because the EtcdGuard may exist only for injection.
+                  description: The reason of the most severe condition that is not True. Absent if there is none. The order of severity is DataKept, RestoreFinished, Accepted, InForce, Writable, Progressing, Reachable, Healthy (without a leader), ServiceFound, ReplacementFinished, Healthy, Resilient (lost voters, or a learner that is behind), OverridesEnded, Resilient, Injects, Authenticated. Until a quorum has been seen, Injects comes right after InForce, because the EtcdGuard may exist only for injection.
                   maxLength: 1024
                   minLength: 1
                   pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$

@@ -13,7 +13,12 @@ import {
 } from '../../decision/rules/break-glass.ts';
 import { RESTORE_ADVICE, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { describeRemovedMember, formatStartEmptyStep } from '../../decision/messages/removed-member.ts';
-import { buildReplaceAdvice, findReplaceAdvice, pointToReplacement } from '../../decision/messages/replace-command.ts';
+import {
+  buildReplaceAdvice,
+  findFinishAdvice,
+  findReplaceAdvice,
+  pointToReplacement,
+} from '../../decision/messages/replace-command.ts';
 import { describeSeveralClusters, describeVolumesOfAnotherCluster } from '../../decision/messages/several-clusters.ts';
 import { describeSurplusMembers } from '../../decision/messages/surplus-members.ts';
 import {
@@ -300,6 +305,8 @@ function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
   const { view, members } = evaluation;
   const otherCluster = describeVolumesOfAnotherCluster(view, evaluation.situation);
   if (otherCluster !== null) return [[otherCluster.advice]];
+  const finish = findFinishAdvice(evaluation.situation.guards[0]);
+  if (finish !== null) return [finish];
   const others = (view?.members ?? []).filter((member) => !member.learner && !members.includes(member));
   const surplus = describeSurplusMembers(others, evaluation);
   if (surplus !== null) return surplus.next;

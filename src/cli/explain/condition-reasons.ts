@@ -3,6 +3,7 @@ import { formatGuardCommand, formatRetryCommand } from '../../decision/messages/
 import { ADD_MEMBER_LINK, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { Explanations } from './explanations.ts';
+import { ON_OWN_MACHINE } from '../../decision/messages/replace-command.ts';
 import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
 // The texts that `etcd-guard explain` prints for the `reason` values of status conditions.
@@ -189,6 +190,14 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'The headless Service that gives the pods their DNS names does not exist: the serviceName of their StatefulSet, or their spec.subdomain. Open connections keep working, and etcd-guard connects to the members by IP address, so the other columns may look healthy.',
     'Apply the manifests of this etcd cluster again. After a failed `helm uninstall`, recreate all objects of the release: `helm rollback RELEASE REVISION -n NS`, with the last revision of `helm history RELEASE -n NS`.',
     'If this cluster has never had that Service, create it with `clusterIP: None` and the selector of the pods.',
+  ],
+  ReplacementUnfinished: [
+    'etcd may have one voter less until the replacement ends',
+    "A run of `etcd-guard replace` is still in progress, or was interrupted. The StatefulSet's annotation etcd-guard.io/replace records it.",
+    'If the replacement is still running, wait for it.',
+    `Otherwise run the same command again ${ON_OWN_MACHINE}, which finishes the replacement. To see that command: \`${formatGuardCommand('status -A')}\`.`,
+    "Until then, don't add or remove members, and don't change the StatefulSet.",
+    `If etcd loses its quorum meanwhile, recover that first: ${formatRepairLink('the-quorum-is-lost')}.`,
   ],
   NotAllVotersHealthy: [
     'fewer pods can be deleted, or none',

@@ -6,7 +6,7 @@ import { toSentence } from '../../text/sentence.ts';
 
 /** Returns notes on what keeps etcd from recovering or, while etcd is healthy, on what would. */
 export async function readRecoveryNotes(
-  { cluster, readDirectoryNotes }: GuardSnapshot,
+  { cluster, leftovers, readDirectoryNotes }: GuardSnapshot,
   { conditions = [] }: DisplayedStatus,
 ): Promise<readonly string[]> {
   if (conditions.some(({ reason }) => reason === 'NoAgreedMemberList')) {
@@ -15,6 +15,7 @@ export async function readRecoveryNotes(
     return missingPods === null ? [] : [toSentence(missingPods)];
   }
   // The advice of these notes starts a rollout.
+  if (leftovers?.conditions.ReplacementFinished) return [];
   const isHealthy = conditions.some(({ type, status }) => type === 'Healthy' && status === 'True');
   return isHealthy && readDirectoryNotes ? readDirectoryNotes() : [];
 }

@@ -27,6 +27,7 @@ import {
 import { describeVolumesOfAnotherCluster } from './several-clusters.ts';
 import { buildLogAdvice } from './unhealthy-member.ts';
 import { ADD_MEMBER_LINK } from './repair-page.ts';
+import { findFinishAdvice } from './replace-command.ts';
 
 /** The parts of the message that denies a pod's deletion or eviction. */
 export interface PodDenial extends DenialParts {
@@ -127,7 +128,8 @@ function describeRiskToQuorum(context: MessageContext): string {
 export function describeVoterShortage(context: MessageContext): VoterShortage {
   const shortage = describeShortageInCluster(context);
   const otherCluster = describeVolumesOfAnotherCluster(context.view, context.situation);
-  if (otherCluster === null) return shortage;
+  const finish = findFinishAdvice(context.guard);
+  if (otherCluster === null) return finish === null ? shortage : { ...shortage, next: [finish] };
   // The usual steps would add members to a cluster that may be empty, or replace those that have the data.
   return {
     ...shortage,

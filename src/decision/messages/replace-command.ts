@@ -1,6 +1,7 @@
 import type { Advice } from '../../text/denial.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import type { Guard, PodFacts } from '../situation.ts';
+import { formatGuardCommand } from './guard-command.ts';
 import { formatRepairLink, formatReplacementLink } from './repair-page.ts';
 
 interface ReplaceContext {
@@ -47,6 +48,18 @@ function canSpareMember(pod: string, { leader, members }: ClusterView): boolean 
     return false;
   const others = members.filter(({ pods }) => !pods.includes(pod));
   return others.length === members.length - 1 && others.every(({ health }) => health === 'Healthy');
+}
+
+/**
+ * Returns the step for missing voters while a replacement is unfinished, and null otherwise. The usual steps would add
+ * or remove a member by hand, or scale down.
+ */
+export function findFinishAdvice(guard: Guard | null | undefined): Advice | null {
+  if (guard?.isReplacing !== true) return null;
+  return [
+    'a member is being replaced. Wait for that or, if it was interrupted, finish it. The status has the command',
+    formatGuardCommand(`status ${guard.name} -n ${guard.namespace}`),
+  ];
 }
 
 /** Says where the steps are that replace the pod's member. Ours are for the pods of a StatefulSet. */

@@ -178,6 +178,7 @@ export class ClusterReader {
       ...toDecisionGuard(guard),
       ...(lacksSecrets && { lacksSecrets }),
       ...(wasJustHealthy(guard.status, readAtMs) && { wasJustHealthy: true }),
+      ...(guard.status.conditions?.some(({ type }) => type === 'ReplacementFinished') && { isReplacing: true }),
     };
     const podsWithUsableIps = withoutReusedIps(
       hideHostNetworkIps(snapshot.object, livePods),

@@ -2,7 +2,7 @@ import type { ConditionState } from '../../kubernetes/api/metav1.ts';
 import { toSentence } from '../../text/sentence.ts';
 
 /** The conditions for what a repair can leave behind. Each is in the status only while it is False. */
-export const LEFTOVER_CONDITIONS = ['RestoreFinished', 'OverridesEnded'] as const;
+export const LEFTOVER_CONDITIONS = ['RestoreFinished', 'ReplacementFinished', 'OverridesEnded'] as const;
 
 export type LeftoverConditions = Readonly<Record<(typeof LEFTOVER_CONDITIONS)[number], ConditionState | null>>;
 
@@ -13,7 +13,10 @@ export interface Leftovers {
   readonly notes: readonly string[];
 }
 
-export const NO_LEFTOVERS: Leftovers = { conditions: { RestoreFinished: null, OverridesEnded: null }, notes: [] };
+export const NO_LEFTOVERS: Leftovers = {
+  conditions: { RestoreFinished: null, ReplacementFinished: null, OverridesEnded: null },
+  notes: [],
+};
 
 /** Returns a note for each kind of leftover, with the command that ends it. */
 export function describeLeftovers({ conditions, notes }: Leftovers = NO_LEFTOVERS): readonly string[] {

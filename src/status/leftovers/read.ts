@@ -7,6 +7,7 @@ import { getClaimNames } from '../../kubernetes/members/claims.ts';
 import { getMemberPort } from '../../kubernetes/members/live-pod.ts';
 import { NO_LEFTOVERS, type LeftoverConditions, type Leftovers } from './leftovers.ts';
 import { buildOverridesEndedCondition, describeInactiveOverrides, listOverrides } from './overrides.ts';
+import { buildReplacementFinishedCondition } from './replacement.ts';
 import { buildRestoreFinishedCondition, getStatefulSetName } from './restore.ts';
 
 /**
@@ -34,6 +35,8 @@ export async function readLeftovers(resolved: ResolvedGuard, { writesStatus = fa
   return {
     conditions: {
       RestoreFinished: buildRestoreFinishedCondition(sets.objects) ?? getFallback('RestoreFinished', sets.errors),
+      ReplacementFinished:
+        buildReplacementFinishedCondition(sets.objects, namespace) ?? getFallback('ReplacementFinished', sets.errors),
       OverridesEnded:
         buildOverridesEndedCondition(overrides, namespace) ?? getFallback('OverridesEnded', claims.errors),
     },
@@ -46,7 +49,11 @@ function getStoredConditions({ storedStatus }: ResolvedGuard): LeftoverCondition
     const stored = storedStatus.conditions?.find((condition) => condition.type === type);
     return stored?.status === 'False' ? buildFalseCondition(stored.reason, stored.message) : null;
   };
-  return { RestoreFinished: find('RestoreFinished'), OverridesEnded: find('OverridesEnded') };
+  return {
+    RestoreFinished: find('RestoreFinished'),
+    ReplacementFinished: find('ReplacementFinished'),
+    OverridesEnded: find('OverridesEnded'),
+  };
 }
 
 /** Reads the named objects, and leaves out those that are gone or terminating. */

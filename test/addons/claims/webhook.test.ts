@@ -148,6 +148,22 @@ describe('deleting the PVC of a healthy voter', () => {
     expect(message).toContain('\n  etcd-guard replace etcd-0 -n default\n');
   });
 
+  test('is refused with the advice to finish a replacement, when that has removed another voter', async () => {
+    const condition = {
+      type: 'ReplacementFinished',
+      status: 'False',
+      reason: 'ReplacementUnfinished',
+      message: 'unfinished',
+    };
+    api.merge('EtcdGuard', 'etcd', {
+      status: { conditions: [{ ...condition, lastTransitionTime: '2026-03-04T05:06:07Z' }] },
+    });
+    etcd = new FakeEtcd(['etcd-0', 'etcd-1']);
+    const { is, message } = await answerTo('data-etcd-1');
+    expect(is).toBe('QuorumAtRisk');
+    expect(message).toMatch(/\nNext: a member is being replaced.*\n.* etcd-guard status etcd -n default\nOverride/);
+  });
+
   test('is refused even with quorum: Warn and unknown: Allow', async () => {
     api.put(guardObject({ spec: { policy: { quorum: 'Warn', unknown: 'Allow' } } }));
     expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');

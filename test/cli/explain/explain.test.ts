@@ -27,6 +27,7 @@ test('knows exactly the reasons that a condition of an EtcdGuard can have', asyn
     'status/cluster-status',
     'status/in-force',
     'status/leftovers/overrides',
+    'status/leftovers/replacement',
     'status/leftovers/restore',
     'status/mode',
     'status/guard-snapshot',
