@@ -11,7 +11,6 @@ import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kubernetes/kube-client.ts';
 import type { KubeletOptions } from '../harness/kubernetes/kubelet.ts';
 import { addMember, readMemberList, removeMember } from '../harness/etcd/member-list.ts';
-import { RunbookShell } from '../harness/docs/runbook-shell.ts';
 import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 
@@ -27,16 +26,20 @@ const DRY_RUN = { dryRun: ['All'] };
 const CONFIGURATION = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
 const configurationSchema = z.object({ webhooks: z.array(z.looseObject({ name: z.string() })) });
 
+function buildEtcdctl(etcd: EtcdCluster) {
+  return async (...args: readonly string[]): Promise<string> => {
+    const { exitCode, stdout, stderr } = await etcd.etcdctl(...args);
+    if (exitCode !== 0) throw new Error(stderr);
+    return stdout;
+  };
+}
+
 /**
  * Removes a member and adds it again, as charts' start scripts do. An empty member with its old id would exit at once,
  * because the leader remembers how long its log was.
  */
 async function rejoin(etcd: EtcdCluster, name: string): Promise<void> {
-  const etcdctl = async (...args: readonly string[]): Promise<string> => {
-    const { exitCode, stdout, stderr } = await etcd.etcdctl(...args);
-    if (exitCode !== 0) throw new Error(stderr);
-    return stdout;
-  };
+  const etcdctl = buildEtcdctl(etcd);
   const listed = (await readMemberList(etcdctl)).find((one) => one.name === name);
   // The code that removed the member also adds it again.
   if (listed === undefined) return;
@@ -97,21 +100,23 @@ describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
     return api.admin.delete(`${CLAIMS}/${claim}`, DRY_RUN).then(() => '', String);
   }
 
-  test('can be replaced with the commands that the refusal prints', async () => {
+  // The command needs a real kubelet, so the test takes its steps.
+  test('are refused with etcd-guard replace, and can be replaced once their member is removed', async () => {
     const [follower] = await db.etcd.listFollowers();
-    const { name = '', id = '' } = follower ?? {};
+    if (follower === undefined) throw new Error('etcd has no follower');
+    const { name, id } = follower;
     await db.etcd.put('before', 'kept');
-    const refusal = await remove(`data-${name}`);
-    const [, commands = ''] = /Next: to replace the member and its volume.*:\n(.+)/.exec(refusal) ?? [];
-    expect(commands).toContain(`member remove ${id} && `);
-    const shell = await RunbookShell.open(api, db.etcd, inject('program'));
+    await expect
+      .poll(() => remove(`data-${name}`), { timeout: HANGS_MS })
+      .toContain(`\n  etcd-guard replace ${name} -n default\n`);
+    const etcdctl = buildEtcdctl(db.etcd);
     // etcd rejects the removal of a member during the cluster's first five seconds.
-    const replace = async (): Promise<boolean> => (await shell.run(commands, '')).exitCode === 0;
-    await until('the member is replaced', replace, { timeoutMs: 60_000 });
-    await shell.close();
+    await until('the member is removed', () => etcdctl('member', 'remove', id), { timeoutMs: 60_000 });
+    await api.admin.delete(`${CLAIMS}/data-${name}`);
+    await api.admin.delete(`${PODS}/${name}`, { gracePeriodSeconds: 1 });
+    await until('the member is added', () => addMember(etcdctl, follower), { timeoutMs: 60_000 });
     await until('the new member runs', () => db.etcd.member(name).id !== id, { timeoutMs: HANGS_MS });
     await db.etcd.waitHealthy();
-    await api.admin.patch(`${STATEFUL_SETS}/db`, { spec: { updateStrategy: { type: 'RollingUpdate' } } });
     await db.waitForRollout();
     expect(db.etcd.member(name).id).not.toBe(id);
     expect(await db.etcd.get('before')).toBe('kept');

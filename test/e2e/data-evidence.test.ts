@@ -307,7 +307,7 @@ describe('alarms', () => {
     });
     await etcd.put('before', 'kept');
     await raiseAlarm(etcd, 'CORRUPT', follower.id);
-    await expectClaimDenied(follower, `member remove ${follower.id}`);
+    await expectClaimDenied(follower, `etcd-guard replace ${follower.name} -n default`);
 
     await removeFromEtcd(etcd, follower);
     await expect.poll(() => readAllowReasons(follower), PATIENT).toContain('NotAMember');

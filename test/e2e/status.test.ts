@@ -273,7 +273,7 @@ describe('problems that the count of healthy voters does not show, or that waiti
     const early = await etcd.remove(second.name);
     expect(early.stderr).toContain(ended);
     expect(early.stderr).toContain(`\n  kubectl logs ${first.name} -c etcd -n default\n`);
-    expect(early.stderr).not.toContain('member remove');
+    expect(early.stderr).not.toContain('replace it');
 
     // Simulate a member that has lost its data and has been crash-looping for minutes.
     await rm(first.dataDir, { recursive: true });
