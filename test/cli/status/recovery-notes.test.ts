@@ -4,6 +4,7 @@ import { readStatusReport } from '../../../src/cli/status/read-report.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
 import { parsePod } from '../../../src/objects/pod.ts';
 import { buildGuardSnapshot } from '../../../src/status/guard-snapshot.ts';
+import { readLeftovers } from '../../../src/status/leftovers/read.ts';
 import {
   getTarget,
   install,
@@ -19,7 +20,12 @@ async function readReport(steps: readonly Step[], via: 'auto' | 'direct' = 'dire
   const guarded = new GuardedStatefulSet();
   for (const step of steps) step(guarded);
   const resolved = await guarded.reader.resolve(guarded.api.at('EtcdGuard', 'etcd'), () => 10_000);
-  const context = { namespaceGuards: [], protectionGap: null, isInjectionInstalled: false };
+  const context = {
+    namespaceGuards: [],
+    protectionGap: null,
+    isInjectionInstalled: false,
+    leftovers: await readLeftovers(resolved),
+  };
   const access = {
     namespace: 'default',
     api: null,
@@ -55,12 +61,21 @@ const mountTmpReadOnly: Step = (guarded) => {
   edit('Pod', 'etcd-2', { spec: { containers } })(guarded);
 };
 
-async function readConfigMapNote(traits: Partial<Installation>) {
-  const { notes } = await readReport([install({ ...traits, accident: 'sidecarsCrash' }), startAll]);
+async function readConfigMapNote(traits: Partial<Installation>, ...steps: readonly Step[]) {
+  const { notes } = await readReport([install({ ...traits, accident: 'sidecarsCrash' }), startAll, ...steps]);
   return notes.find((note) => note.includes('According to a ConfigMap'));
 }
 
 describe('the note on a directory that a ConfigMap names', () => {
+  test('is left out during a replacement, because its advice changes the template', async () => {
+    const traits = { data: 'emptyDir', spare: true, source: 'envFrom' } as const;
+    const record = edit('StatefulSet', 'etcd', {
+      metadata: { annotations: { 'etcd-guard.io/replace': '{"pod":"etcd-2"}' } },
+    });
+    expect(await readConfigMapNote(traits)).toBeDefined();
+    expect(await readConfigMapNote(traits, record)).toBeUndefined();
+  });
+
   describe.each(['envFrom', 'prefix', 'keyRef', 'file', 'scriptFile'] as const)('by %s', (source) => {
     test.each<[string, Partial<Installation>]>([
       ['--data-dir', { data: 'emptyDir', spare: true }],
