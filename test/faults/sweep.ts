@@ -49,7 +49,7 @@ const EXCEPTIONS: readonly RegExp[] = [
   // A PVC that can't be read may exist. If it does not, the garbage collector takes it off the owners.
   /^a deleted PVC: get persistentvolumeclaims .*: \+owner/,
   // A condition that is kept without the permission to check it would never end.
-  /^a reported restore and override: \w+ (persistentvolumeclaims|statefulsets) is forbidden: -(RestoreF|OverridesE)/,
+  /^a reported restore, replacement and override: \w+ (persistentvolumeclaims|statefulsets) is forbidden: -(RestoreF|ReplacementF|OverridesE)/,
 ];
 
 /** Lists what the EtcdGuard holds that protects the quorum or data, its record of a trial, and its leftovers. */

@@ -777,6 +777,7 @@ async function annotate(kind: string, name: string, annotations: object): Promis
 
 const recordRestore = (value: string | null) => annotate('StatefulSet', 'etcd', { 'etcd-guard.io/restore': value });
 const recordReplacement = (value: string | null) => annotate('StatefulSet', 'etcd', { 'etcd-guard.io/replace': value });
+const removeMember = () => Object.assign(etcd, { members: etcd.members.slice(0, 2) });
 const countWrites = () => api.calls.filter(({ verb }) => verb === 'replace').length;
 
 describe('what a repair has left over', () => {
@@ -901,7 +902,6 @@ describe('what a repair has left over', () => {
     const RECORD = '{"pod":"etcd-2","clusterId":"1"}';
     const COMMAND = '`etcd-guard replace etcd-2 -n default`';
     const PENDING = { phase: 'Pending', podIP: undefined, conditions: [] };
-    const removeMember = () => Object.assign(etcd, { members: etcd.members.slice(0, 2) });
     const putPendingPod = () =>
       api.put(podObject('etcd-2', { owner: 'etcd', spec: claimingSpec('etcd-2'), status: PENDING }));
 
