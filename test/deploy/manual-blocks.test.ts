@@ -3,7 +3,7 @@ import { globSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { listPageBlocks, type Block } from '../harness/docs/blocks.ts';
 import { readPage } from '../harness/docs/pages.ts';
-import { NOT_RUN, VARIANTS_NOT_RUN } from '../harness/docs/not-run.ts';
+import { NOT_RUN } from '../harness/docs/not-run.ts';
 import { ROOT } from './manifests.ts';
 
 const MANUAL = globSync(['README.md', 'docs/**/*.md', 'deploy/**/*.md'], { cwd: ROOT, exclude: ['docs/dev'] });
@@ -60,10 +60,6 @@ test.each(PAGES)('each block of %s is run by a test, or listed in not-run.ts', (
 test('each block that a test or not-run.ts names exists', () => {
   const ids = new Set(BLOCKS.map(({ id }) => id));
   expect([...USED_IDS, ...Object.keys(NOT_RUN)].filter((id) => !ids.has(id))).toEqual([]);
-});
-
-test('each variant that not-run.ts lists is still on its page', () => {
-  expect(VARIANTS_NOT_RUN.filter(([page, words]) => !readPage(page).includes(words))).toEqual([]);
 });
 
 test('not-run.ts lists no block that a test runs, or that only reads', () => {

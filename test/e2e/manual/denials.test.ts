@@ -7,7 +7,6 @@ import { addMember, readMemberList } from '../../harness/etcd/member-list.ts';
 import { AutoProtected, DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';
 import { allocateAddresses } from '../../harness/kubernetes/pod-processes.ts';
 import { until } from '../../harness/processes/until.ts';
-import { requireBinary } from '../../harness/programs/require-binary.ts';
 import { MISSING_IMAGE, TemplatedEtcd, type Template } from '../../harness/workloads/templated-etcd.ts';
 
 // Follows denials to the end of their repairs, with the commands that they and docs/refused.md print.
@@ -218,7 +217,6 @@ test.each(['webhook', 'policy'])(
 );
 
 test("break-glass deletes a member's PVC, which stays Terminating until its pod is deleted", async () => {
-  requireBinary('jq');
   await install('overridden', THREE_MEMBERS);
   const names = { NS: etcd.namespace, PVC: 'data-etcd-2' };
   const readUid = () => kubectl('get pvc data-etcd-2 --ignore-not-found -o jsonpath={.metadata.uid}');
