@@ -21,7 +21,7 @@ const MODEL = [
   'test/**/*-races.test.ts',
   'test/fuzz/**/*.test.ts',
   'test/model/*.test.ts',
-  'test/restore/sweep.test.ts',
+  'test/{replace,restore}/sweep.test.ts',
 ];
 
 /** Returns the files of a project that belong to the chosen tier. */

@@ -12,8 +12,8 @@ import { formatError } from './text/error.ts';
 
 const EXIT_USAGE = 2;
 /**
- * Exit codes for an unexpected error. Commands other than `serve` and `restore` use 3 ("can't be evaluated"),
- * because `check` uses 1 for "denied".
+ * Exit codes for an unexpected error. Commands other than `serve` and `restore` use 3 ("can't be evaluated", or
+ * "unfinished"), because `check` uses 1 for "denied".
  */
 const EXIT_INTERNAL = { serveOrRestore: 1, other: 3 };
 /** V8's default of 10 frames can end inside a library, before the first function of ours. */
@@ -30,6 +30,7 @@ const EXIT_BY_SIGNAL = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
  * Runs a command and returns its exit code. Commands are imported lazily so that `serve` starts
  * quickly.
  */
+// oxlint-disable-next-line complexity -- one case for each command
 async function run(config: Config, streams: Streams): Promise<number> {
   const commandContext = { streams, environment: process.env, addOns: ADD_ONS };
   switch (config.command) {
@@ -53,6 +54,8 @@ async function run(config: Config, streams: Streams): Promise<number> {
     }
     case 'handoff':
       return (await import('./cli/handoff/handoff.ts')).handOff(config, commandContext);
+    case 'replace':
+      return (await import('./replace/command.ts')).replace(config, commandContext);
     case 'restore':
       return (await import('./restore/command.ts')).restore(config, commandContext);
     case '__complete':
@@ -110,16 +113,16 @@ function writeStderr(text: string): void {
 
 function createProcessStreams({ command }: Config): Streams {
   const stop = new AbortController();
-  // A restore takes long enough for its terminal to be lost, and takes its answer from a pipe, too.
-  const isRestore = command === 'restore';
-  for (const signal of ['SIGTERM', 'SIGINT', ...(isRestore ? (['SIGHUP'] as const) : [])] as const) {
+  // A repair takes long enough for its terminal to be lost, and takes its answer from a pipe, too.
+  const isRepair = command === 'restore' || command === 'replace';
+  for (const signal of ['SIGTERM', 'SIGINT', ...(isRepair ? (['SIGHUP'] as const) : [])] as const) {
     // A second signal finds no listener and ends the process at once.
     process.once(signal, () => {
       const code = EXIT_BY_SIGNAL[signal];
       stop.abort(code);
-      // These three commands shut down gracefully. The others can exit now: any cleanup they need is in their
+      // These commands shut down gracefully. The others can exit now: any cleanup they need is in their
       // abort listeners, which `stop.abort` has just run.
-      if (command !== 'serve' && command !== 'handoff' && !isRestore) process.exit(code);
+      if (command !== 'serve' && command !== 'handoff' && !isRepair) process.exit(code);
     });
   }
   return {
@@ -128,7 +131,7 @@ function createProcessStreams({ command }: Config): Streams {
     hasBackpressure: () => process.stdout.writableNeedDrain,
     isTerminal: { stdin: isatty(0), stderr: isatty(2) },
     terminal: process.stdout.isTTY && process.env['TERM'] !== 'dumb' ? createTerminal() : null,
-    ask: isRestore || (process.stdin.isTTY && process.stderr.isTTY) ? (question) => ask(question, stop) : null,
+    ask: isRepair || (process.stdin.isTTY && process.stderr.isTTY) ? (question) => ask(question, stop) : null,
     stop: stop.signal,
   };
 }

@@ -8,6 +8,7 @@ const SRC = resolve(import.meta.dirname, '../src');
 const LAYERS = [
   'main.ts',
   'addons',
+  'replace',
   'restore',
   'repair',
   'serve',
@@ -126,11 +127,11 @@ describe('the layout of src', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('etcd is used through its interface, and only cli and serve connect to it', () => {
+  test('etcd is used through its interface, and only cli, serve and replace connect to it', () => {
     const wrong = listImports().filter(({ file, target }) => {
       const ports = PORTS_ONLY[getTopFolder(target)];
       if (ports === undefined || getTopFolder(file) === getTopFolder(target)) return false;
-      if (target === 'etcd/connect.ts') return !['cli', 'serve'].includes(getTopFolder(file));
+      if (target === 'etcd/connect.ts') return !['cli', 'serve', 'replace'].includes(getTopFolder(file));
       return !ports.test(target);
     });
     expect(wrong).toEqual([]);
@@ -176,15 +177,18 @@ describe('the layout of src', () => {
     }
   });
 
-  test('the restore plans without I/O, runs through its ports, and is loaded only by its command', () => {
-    const rooms = ['command.ts', 'io', 'run', 'plan'];
-    const getDepth = (file: string): number => rooms.findIndex((room) => file.startsWith(`restore/${room}`));
-    const inward = listImports().filter(({ file, target }) => file !== 'main.ts' && getDepth(target) >= 0);
-    expect(inward.filter(({ file, target }) => getDepth(file) < 0 || getDepth(file) > getDepth(target))).toEqual([]);
-    for (const file of listFiles(SRC).filter((path) => getDepth(path) >= rooms.indexOf('run'))) {
-      expect(readFileSync(join(SRC, file), 'utf8'), `in ${file}`).not.toMatch(/'node:(?!path')|Date\.now|process\./);
-    }
-  });
+  test.each(['restore', 'replace'])(
+    '%s plans without I/O, runs through its ports, and is loaded only by its command',
+    (folder) => {
+      const rooms = ['command.ts', 'io', 'run', 'plan'];
+      const getDepth = (file: string): number => rooms.findIndex((room) => file.startsWith(`${folder}/${room}`));
+      const inward = listImports().filter(({ file, target }) => file !== 'main.ts' && getDepth(target) >= 0);
+      expect(inward.filter(({ file, target }) => getDepth(file) < 0 || getDepth(file) > getDepth(target))).toEqual([]);
+      for (const file of listFiles(SRC).filter((path) => getDepth(path) >= rooms.indexOf('run'))) {
+        expect(readFileSync(join(SRC, file), 'utf8'), `in ${file}`).not.toMatch(/'node:(?!path')|Date\.now|process\./);
+      }
+    },
+  );
 
   test('no file is read directly as UTF-8, bypassing the shared decoder', () => {
     const found = listFiles(SRC).filter((file) =>

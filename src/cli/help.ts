@@ -16,6 +16,7 @@ Set up (changes nothing):
 
 Act:
   etcd-guard handoff [POD]   transfer leadership away from POD, or from the current leader
+  etcd-guard replace POD     replace the member in POD with a new one, on an empty volume
   etcd-guard restore NAME    restore all members from one member or a snapshot (stops etcd)
 
 Other:

@@ -6,6 +6,7 @@ import { EXPLAIN } from './options/explain.ts';
 import { HAND_OFF } from './options/handoff.ts';
 import { INIT } from './options/init.ts';
 import { CLUSTER_OPTIONS } from './options/kubernetes.ts';
+import { REPLACE } from './options/replace.ts';
 import { RESTORE } from './options/restore.ts';
 import { SERVE } from './options/serve.ts';
 import { STATUS } from './options/status.ts';
@@ -24,6 +25,7 @@ const COMMAND_DEFINITIONS = {
   check: CHECK,
   wait: WAIT,
   handoff: HAND_OFF,
+  replace: REPLACE,
   restore: RESTORE,
   explain: EXPLAIN,
   completion: COMPLETION,

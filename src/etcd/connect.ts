@@ -2,6 +2,7 @@ import { lookup as lookUpName } from 'node:dns/promises';
 import { formatDecimalMemberId } from '../decision/member-id.ts';
 import { systemClock, type Clock } from '../concurrency/clock.ts';
 import { Semaphore } from '../concurrency/semaphore.ts';
+import { createAdministration } from './administration.ts';
 import { Authentication } from './authentication.ts';
 import { getEtcdError, TIMED_OUT, toCause, type Outcome } from './failure.ts';
 import { createRequestWindow, type MemberRequest } from './member-connection.ts';
@@ -9,6 +10,7 @@ import { MemberConnections, type IdlePool } from './member-connections.ts';
 import {
   buildMoveLeaderError,
   type ConnectionSettings,
+  type EtcdAdministration,
   type EtcdCluster,
   type EtcdRequestObserver,
   type MemberEndpoint,
@@ -41,7 +43,7 @@ export function connectEtcd(
   { tls, auth }: ConnectionSettings,
   observer: EtcdRequestObserver,
   { clock = systemClock, lookup = lookUpName, keepAllConnections }: ConnectOptions = {},
-): EtcdCluster {
+): EtcdCluster & EtcdAdministration {
   const pendingLookups = new Map<string, Promise<unknown>>();
   /** Shares concurrent look-ups of a host, because each hung look-up occupies one of libuv's few threads. */
   const lookUpOnce = (host: string): Promise<unknown> => {
@@ -88,30 +90,40 @@ export function connectEtcd(
     };
   }
 
+  function sendOnce<T>(
+    endpoint: MemberEndpoint & { readonly address: string },
+    request: MemberRequest<T>,
+    timeoutMs: number,
+  ): Promise<Outcome<T>> {
+    // `sinceMs: 0` disables the retry after a lost connection: the first request may have been carried out.
+    const window = { ...createRequestWindow(clock, clock.now() + timeoutMs), sinceMs: 0 };
+    // grpc-js enforces the deadline of the call, but the DNS look-up before the call has no deadline.
+    const { promise: timeout, resolve } = Promise.withResolvers<Outcome<never>>();
+    const cancel = clock.after(timeoutMs, () => resolve({ ok: false, failure: TIMED_OUT }));
+    const pending = connections.use(endpoint, IDLE_TIMEOUT_MS, (connection) =>
+      authentication.request(connection, request, window, () => undefined),
+    );
+    return Promise.race([pending, timeout]).finally(cancel);
+  }
+
   return {
+    ...createAdministration(sendOnce),
     ask: withSingleFlight(askStatus),
     prove: withSingleFlight(askProof),
     async moveLeader({ address, ...leader }, to, timeoutMs) {
       if (address === null) {
         throw buildMoveLeaderError('unreachable', leader.pod, { kind: 'NoAddress' });
       }
-      // `sinceMs: 0` disables the retry after a lost connection: the first request may have moved the leadership.
-      const window = { ...createRequestWindow(clock, clock.now() + timeoutMs), sinceMs: 0 };
-      // grpc-js enforces the deadline of the call, but the DNS look-up before the call has no deadline.
-      const { promise: timeout, resolve } = Promise.withResolvers<Outcome<never>>();
-      const cancel = clock.after(timeoutMs, () => resolve({ ok: false, failure: TIMED_OUT }));
       const request: MemberRequest<unknown> = {
         method: 'MoveLeader',
         send: (client, options) => client.maintenance.moveLeader({ targetID: formatDecimalMemberId(to) }, options),
       };
-      const pendingMove = connections.use({ ...leader, address }, IDLE_TIMEOUT_MS, (connection) =>
-        authentication.request(connection, request, window, () => undefined),
-      );
-      const outcome = await Promise.race([pendingMove, timeout]).finally(cancel);
+      const untilMs = clock.now() + timeoutMs;
+      const outcome = await sendOnce({ ...leader, address }, request, timeoutMs);
       if (outcome.ok) return;
       const { failure } = outcome;
       // etcd 3.7 cancels the call at the deadline instead of answering it.
-      const isCancelled = failure.connection === 'lost' && clock.now() >= window.untilMs - ROUNDING_MS;
+      const isCancelled = failure.connection === 'lost' && clock.now() >= untilMs - ROUNDING_MS;
       const isTimeout = isCancelled || getEtcdError(failure.cause) === TRANSFER_TIMED_OUT;
       const reported = isTimeout ? TIMED_OUT : failure;
       throw buildMoveLeaderError(reported.kind, leader.pod, toCause(reported, timeoutMs));

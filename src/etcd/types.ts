@@ -79,6 +79,26 @@ export interface EtcdCluster {
   close(): void;
 }
 
+export interface KeyCount {
+  readonly revision: bigint;
+  readonly keys: bigint;
+}
+
+/**
+ * The requests of `etcd-guard replace`. The server knows its client only as an EtcdCluster. Each request is sent once,
+ * and a failure says nothing about whether etcd has carried it out.
+ */
+export interface EtcdAdministration {
+  /** Counts the keys in the member's own copy. */
+  countKeys(member: MemberEndpoint, timeoutMs: number): Promise<Result<KeyCount>>;
+  /** Lists etcd's users, which changes nothing, and requires the role root as a change of the members does. */
+  checkRoot(member: MemberEndpoint, timeoutMs: number): Promise<Result<unknown>>;
+  removeMember(via: MemberEndpoint, id: MemberId, timeoutMs: number): Promise<Result<unknown>>;
+  addMember(via: MemberEndpoint, peerUrls: readonly string[], timeoutMs: number): Promise<Result<unknown>>;
+}
+
+export type Result<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly cause: Cause };
+
 /** A failed request to etcd. The message is shown to users. */
 export class EtcdRequestError extends ExpectedError {
   override readonly name = 'EtcdRequestError';

@@ -5,7 +5,7 @@ import { COMMANDS, parseConfig, type Config } from '../../src/cli/options.ts';
 const CLUSTER = { kind: 'cluster', kubeconfig: null, context: null };
 const DEFAULTS = { guards: CLUSTER, namespace: null, via: 'auto' };
 const ONE_POD = expect.stringContaining('etcd-guard status');
-const KNOWN = 'the commands are init, serve, status, check, wait, handoff, restore, explain, completion';
+const KNOWN = 'the commands are init, serve, status, check, wait, handoff, replace, restore, explain, completion';
 
 /** The required arguments of each command. */
 const LEAST = {
@@ -15,6 +15,7 @@ const LEAST = {
   check: 'check etcd-0',
   wait: 'wait etcd-0 --for=healthy',
   handoff: 'handoff',
+  replace: 'replace etcd-1',
   restore: 'restore etcd',
   explain: 'explain',
   completion: 'completion bash',

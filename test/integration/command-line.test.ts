@@ -90,7 +90,7 @@ describe('usage', () => {
     [
       'an unknown command',
       ['restart'],
-      "etcd-guard: unknown command 'restart'; the commands are init, serve, status, check, wait, handoff, restore, explain, completion\nTry: etcd-guard --help\n",
+      "etcd-guard: unknown command 'restart'; the commands are init, serve, status, check, wait, handoff, replace, restore, explain, completion\nTry: etcd-guard --help\n",
     ],
     [
       'several problems at once',

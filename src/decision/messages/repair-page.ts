@@ -8,6 +8,8 @@ const REPAIR_LINKS = {
   'a-survivor-has-the-data': 'docs/lost-quorum.md#a-survivor-has-the-data',
   'nodes-are-lost': 'docs/lost-quorum.md#nodes-are-lost',
   'pods-are-missing': 'docs/lost-quorum.md#pods-are-missing',
+  'replace-a-member': 'docs/members.md#replace-a-member',
+  'turn-rolling-updates-off': 'docs/members.md#turn-rolling-updates-off',
   'a-member-has-bootstrapped-its-own-cluster': 'docs/members.md#a-member-has-bootstrapped-its-own-cluster',
   'a-member-will-never-come-back': 'docs/members.md#a-member-will-never-come-back',
   'an-alarm-is-raised': 'docs/alarms-and-credentials.md#an-alarm-is-raised',

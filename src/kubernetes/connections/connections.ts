@@ -16,13 +16,13 @@ import {
 import type { EtcdGuard, GuardSpec } from '../guards/guard-resource.ts';
 
 /** A client for a guard's cluster, or a message that says why there is none. */
-type EtcdConnection =
-  | { readonly etcd: EtcdCluster; readonly failure?: never }
+type EtcdConnection<Client> =
+  | { readonly etcd: Client; readonly failure?: never }
   | { readonly failure: string; readonly isTransient: boolean; readonly etcd?: never };
 
-interface PooledConnection {
+interface PooledConnection<Client> {
   readonly settings: ConnectionSettings;
-  readonly etcd: EtcdCluster;
+  readonly etcd: Client;
   readonly timer: NodeJS.Timeout;
 }
 
@@ -47,15 +47,15 @@ const IDLE_TIMEOUT_MS = 15 * 60_000;
  * Caches one etcd client for each guard, by uid. The referenced Secrets and ConfigMaps are read on every call, so that
  * a rotation takes effect with the next request. The client is reused while their contents stay the same.
  */
-export class Connections {
+export class Connections<Client extends EtcdCluster = EtcdCluster> {
   readonly #readers: SourceReaders;
-  readonly #connect: (settings: ConnectionSettings) => EtcdCluster;
+  readonly #connect: (settings: ConnectionSettings) => Client;
   readonly #canReadAllSecrets: boolean;
-  readonly #pool = new Map<string, PooledConnection>();
+  readonly #pool = new Map<string, PooledConnection<Client>>();
 
   constructor(
     api: ApiGetter,
-    connect: (settings: ConnectionSettings) => EtcdCluster,
+    connect: (settings: ConnectionSettings) => Client,
     readNodeFiles: ReadNodeFiles = rejectNodeFiles,
     canReadAllSecrets = false,
   ) {
@@ -65,7 +65,7 @@ export class Connections {
   }
 
   /** Returns the guard's client. A missing, invalid or unreadable object is reported in the result, not thrown. */
-  async connectTo(guard: EtcdGuard, timeoutMs: number): Promise<EtcdConnection> {
+  async connectTo(guard: EtcdGuard, timeoutMs: number): Promise<EtcdConnection<Client>> {
     const { namespace, spec } = guard;
     const failure = findNodeCertificateProblem({ namespace, spec });
     if (failure !== null) return { failure, isTransient: false };
@@ -88,7 +88,7 @@ export class Connections {
     for (const uid of this.#pool.keys()) this.#evict(uid);
   }
 
-  #getOrConnect(uid: string, settings: ConnectionSettings, references: SourceReferences): EtcdCluster {
+  #getOrConnect(uid: string, settings: ConnectionSettings, references: SourceReferences): Client {
     const pooled = this.#pool.get(uid);
     if (pooled !== undefined && isDeepStrictEqual(pooled.settings, settings)) {
       pooled.timer.refresh();

@@ -50,10 +50,15 @@ export class Kubectl implements RepairKubernetes {
     return login?.run(command, abortable) ?? runProcess(command, abortable);
   }
 
-  async run(args: readonly string[], body?: object): Promise<string> {
+  async run(args: readonly string[], body?: object, onStderr?: (chunk: string) => void): Promise<string> {
     const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
     try {
-      return await this.stream(args, { input: JSON.stringify(body) ?? '', read: text, signal });
+      return await this.stream(args, {
+        input: JSON.stringify(body) ?? '',
+        read: text,
+        signal,
+        ...(onStderr && { onStderr }),
+      });
     } catch (error) {
       if (!signal.aborted) throw error;
       if (this.#options.login !== undefined) throw new ExpectedError(TIMEOUT_WITH_LOGIN);
@@ -65,13 +70,13 @@ export class Kubectl implements RepairKubernetes {
    * Runs `kubectl delete` without the prompt that ~/.kube/kuberc can turn on. KUBERC=off would also drop that file's
    * allowlist of credential plugins.
    */
-  async delete(args: readonly string[], body?: object): Promise<void> {
+  async delete(args: readonly string[], body?: object, onStderr?: (chunk: string) => void): Promise<void> {
     try {
-      await this.run(['delete', ...args, '--interactive=false'], body);
+      await this.run(['delete', ...args, '--interactive=false'], body, onStderr);
     } catch (error) {
       if (!(error instanceof ProcessError && error.message.includes('unknown flag: --interactive'))) throw error;
       // This kubectl has sent no request, and is too old to read a kuberc.
-      await this.run(['delete', ...args], body);
+      await this.run(['delete', ...args], body, onStderr);
     }
   }
 

@@ -61,6 +61,7 @@ export class KubectlLogin {
       [unshown, timer] = ['', undefined];
     };
     const onStderr = (chunk: string): void => {
+      options.onStderr?.(chunk);
       unshown += chunk;
       timer ??= setTimeout(showPrompt, PROMPT_DELAY_MS);
     };

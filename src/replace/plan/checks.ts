@@ -1,0 +1,168 @@
+/* The conditions for a replacement. They are checked before the plan is shown, and again before each step. */
+import type { Cause } from '../../decision/cause.ts';
+import { getMemberName, hasQuorum, isLeader, listAlarms, type MemberView } from '../../decision/cluster-view.ts';
+import { findNewerData } from '../../decision/last-copy.ts';
+import { describeCause, summarizeHealthProblem } from '../../decision/messages/causes.ts';
+import { toDataRecord } from '../../kubernetes/guards/volume-records.ts';
+import { PHASE_ANNOTATION } from '../../objects/restore-annotation.ts';
+import { listPodNames, type Pod, type StatefulSet } from '../../repair/objects.ts';
+import { getOwn } from '../../text/json.ts';
+import { isHeld, listOutdatedPods } from './edits.ts';
+import { findClaim, findPod, isReady, isTerminating, type Objects, type Observation } from './observation.ts';
+import { findMember, listOldClaims } from './progress.ts';
+import type { ReplaceRecord } from './record.ts';
+import { refuse } from './refusals.ts';
+import { readTemplate, type MemberTemplate } from './template.ts';
+
+const MIN_VOTERS = 3;
+
+/** The checks that need only the StatefulSet. */
+export function checkOwnership({ metadata = {} }: StatefulSet): void {
+  const [owner] = metadata.ownerReferences ?? [];
+  if (owner !== undefined) refuse({ kind: 'operator', owner: `${owner.kind} ${owner.name}` });
+  if (metadata.annotations?.[PHASE_ANNOTATION]) refuse({ kind: 'restore-unfinished' });
+}
+
+export function checkQuorum({ view, answers, pods }: Observation): void {
+  if (hasQuorum(view)) return;
+  const failures = [...answers].flatMap(([pod, answer]) => (answer.kind === 'status' ? [] : { pod, ...answer }));
+  const rejection = failures.find(({ cause }) => isLoginProblem(cause));
+  if (rejection !== undefined) refuse({ kind: 'login', detail: describeCause(rejection.cause) });
+  const problems = failures.map(({ pod, cause }) => `${pod}: ${describeCause(cause)}`);
+  // Ready pods that don't answer us point to our way to them, not to etcd.
+  const isOurFault = failures.length === answers.size && pods.filter(isReady).length > pods.length / 2;
+  refuse({ kind: isOurFault ? 'unreachable' : 'no-quorum', problems });
+}
+
+/** Refuses unless the member can be removed, its volume is not needed, and a new member can join. */
+export function checkReplacement(record: ReplaceRecord, observation: Observation, { force }: { force: boolean }): void {
+  checkQuorum(observation);
+  if (listAlarms(observation.view).includes('CORRUPT')) refuse({ kind: 'corrupt-alarm' });
+  checkStatefulSet(observation);
+  const template = readTemplate(observation);
+  const others = checkOthers(record, observation);
+  checkOthersHaveData(observation, template);
+  checkPeerUrls(record, observation, others, template);
+  checkClaimsAreOwn(observation, template);
+  checkLowerPods(observation);
+  checkRolloutKeepsData(record, observation);
+  if (!force) checkVolumesCanBeRetained(record, observation);
+}
+
+export function listOthers(record: ReplaceRecord, observation: Observation): readonly MemberView[] {
+  const member = findMember(record, observation);
+  return observation.view.members.filter((other) => other !== member);
+}
+
+/** Returns the other pods that restart once the member is replaced. */
+export function listPodsToRoll(record: ReplaceRecord, objects: Objects): readonly Pod[] {
+  if (isHeld(objects.statefulSet) && record.strategy === undefined) return [];
+  return listOutdatedPods(record, objects).filter(({ metadata }) => metadata?.name !== objects.podName);
+}
+
+export function checkRolloutKeepsData(record: ReplaceRecord, objects: Objects): void {
+  const doomed = listPodsToRoll(record, objects).filter(
+    (pod) => readTemplate(objects).usesEmptyDir || hasDoomedClaim(pod, objects),
+  );
+  if (doomed.length > 0)
+    refuse({ kind: 'rollout-deletes-data', pods: doomed.map(({ metadata }) => metadata?.name ?? '') });
+}
+
+/** True if the pod runs on a PVC that is Terminating or Lost, so that its next pod would not have its data. */
+export function hasDoomedClaim({ spec }: Pod, objects: Objects): boolean {
+  return (spec?.volumes ?? [])
+    .flatMap(({ persistentVolumeClaim }) => findClaim(objects, persistentVolumeClaim?.claimName ?? '') ?? [])
+    .some((claim) => isTerminating(claim) || claim.status?.phase === 'Lost');
+}
+
+/** Returns the other members, if all are healthy voters that have just served a linearizable read. */
+export function checkOthers(record: ReplaceRecord, observation: Observation): readonly MemberView[] {
+  const { view } = observation;
+  const others = listOthers(record, observation);
+  const learner = view.members.find((member) => member.learner);
+  if (learner !== undefined) refuse({ kind: 'learner', member: getMemberName(learner) });
+  if (others.length + 1 < MIN_VOTERS) refuse({ kind: 'too-few-voters', voters: others.length + 1 });
+  const problems = others.flatMap((member) => {
+    const problem = findProblem(member, observation);
+    return problem === null ? [] : `${getMemberName(member)}: ${problem}`;
+  });
+  if (problems.length > 0) refuse({ kind: 'others-unhealthy', problems });
+  const member = findMember(record, observation);
+  if (member?.lag === null && isLeader(view, member.id)) refuse({ kind: 'silent-leader' });
+  return others;
+}
+
+/** Returns why the member is not healthy, or has not caught up. */
+export function findProblem(member: MemberView, { proof, view }: Observation): string | null {
+  if (member.health !== 'Healthy') return summarizeHealthProblem(member);
+  const { served = false, statusAfterRead, cause } = proof.get(member.pods[0] ?? '') ?? {};
+  if (!served || !statusAfterRead) return describeCause({ kind: 'NoReads', cause: cause ?? { kind: 'NoAnswer' } });
+  return isLeader(view, statusAfterRead.leader) ? null : describeCause({ kind: 'OtherLeader' });
+}
+
+/** A login that only times out shows a lost quorum, not wrong credentials. */
+export function isLoginProblem(cause: Cause): boolean {
+  if (cause.kind === 'LoginFailed') return isLoginProblem(cause.cause);
+  return ['LoginRejected', 'UserMissing', 'UserUnknown', 'RoleMissing'].includes(cause.kind);
+}
+
+function checkStatefulSet({ statefulSet, podName }: Objects): void {
+  const pods = listPodNames(statefulSet);
+  if (!pods.includes(podName) || statefulSet.metadata?.deletionTimestamp) refuse({ kind: 'not-recreated' });
+  const { type, rollingUpdate } = statefulSet.spec?.updateStrategy ?? {};
+  if (type === 'Recreate') refuse({ kind: 'strategy', strategy: 'Recreate' });
+  const partition = rollingUpdate?.partition ?? 0;
+  if (partition > 0) refuse({ kind: 'strategy', strategy: `RollingUpdate with the partition ${partition}` });
+}
+
+/** Applies the webhook's rule for the last good copy, so that it also holds in audit mode. */
+function checkOthersHaveData(observation: Observation, template: MemberTemplate): void {
+  const { view, answers, proof, podName, volumeRecords } = observation;
+  const pod = findPod(observation);
+  const uids = [pod, ...template.claims.map((name) => findClaim(observation, name))].map((one) => one?.metadata?.uid);
+  const records = uids.flatMap((uid) => getOwn(volumeRecords, uid ?? '') ?? []).map(toDataRecord);
+  for (const dataRecord of [undefined, ...records]) {
+    const risk = findNewerData({ pods: [podName], dataRecord }, view, answers, proof);
+    if (risk !== null) refuse({ kind: 'last-copy', cause: risk.cause });
+  }
+}
+
+/** A new member exits with "member count is unequal" unless its `initial-cluster` matches the member list. */
+function checkPeerUrls(
+  record: ReplaceRecord,
+  observation: Observation,
+  others: readonly MemberView[],
+  { peerUrls, initialPeerUrls }: MemberTemplate,
+): void {
+  const member = findMember(record, observation);
+  const otherPod = member?.pods.find((pod) => pod !== observation.podName);
+  if (otherPod !== undefined) refuse({ kind: 'runs-elsewhere', pod: otherPod });
+  const otherUrls = others.flatMap((other) => other.peerUrls);
+  const listed = [...otherUrls, ...(member?.peerUrls ?? record.peerUrls)].toSorted();
+  for (const urls of [[...otherUrls, ...peerUrls], initialPeerUrls ?? listed]) {
+    if (urls.toSorted().join() !== listed.join()) refuse({ kind: 'peer-urls', listed, configured: urls.toSorted() });
+  }
+}
+
+function checkClaimsAreOwn({ pods, podName }: Objects, { claims }: MemberTemplate): void {
+  for (const { metadata: { name: pod = '' } = {}, spec } of pods) {
+    const claim = claims.find((name) =>
+      spec?.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name),
+    );
+    if (claim !== undefined && pod !== podName) refuse({ kind: 'shared-claim', claim, pod });
+  }
+}
+
+function checkLowerPods(objects: Objects): void {
+  if (objects.statefulSet.spec?.podManagementPolicy === 'Parallel') return;
+  const names = listPodNames(objects.statefulSet);
+  const pod = names.slice(0, names.indexOf(objects.podName)).find((name) => !isReady(findPod(objects, name)));
+  if (pod !== undefined) refuse({ kind: 'lower-pod-not-ready', pod });
+}
+
+function checkVolumesCanBeRetained(record: ReplaceRecord, objects: Objects): void {
+  for (const { spec: { volumeName: volume = '' } = {} } of listOldClaims(record, objects)) {
+    const state = objects.volumes.get(volume);
+    if (state?.kind === 'not-retainable') refuse({ kind: 'not-retainable', volume, detail: state.detail });
+  }
+}

@@ -1,0 +1,158 @@
+/* Chooses the next step of a replacement from the record and a fresh observation. A resumed run does the same. */
+import { isLeader, type MemberView } from '../../decision/cluster-view.ts';
+import type { MemberId } from '../../decision/member-id.ts';
+import { chooseSuccessor } from '../../decision/successor.ts';
+import type { LeaderRef } from '../../decision/verdict.ts';
+import { getPodFacts } from '../../kubernetes/members/live-pod.ts';
+import type { Claim, Pod } from '../../repair/objects.ts';
+import {
+  checkOthers,
+  checkQuorum,
+  checkReplacement,
+  checkRolloutKeepsData,
+  findProblem,
+  listOthers,
+  listPodsToRoll,
+} from './checks.ts';
+import { findNextEdit, findNextTakeBack, findUrgentHold, isObserved, noteEdits, type EditStep } from './edits.ts';
+import { findClaim, findPod, isScheduled, isTerminating, type Observation } from './observation.ts';
+import { findPodToDelete, getProgress, listOldClaims, noteProgress, type Progress } from './progress.ts';
+import type { ReplaceRecord } from './record.ts';
+import { readLivePod, readTemplate, type MemberTemplate } from './template.ts';
+
+export type Step =
+  | EditStep
+  | { readonly kind: 'save'; readonly record: ReplaceRecord }
+  | { readonly kind: 'transfer-leadership'; readonly to: LeaderRef }
+  | { readonly kind: 'retain'; readonly volume: string }
+  /** `via` is the pod of the leader. */
+  | { readonly kind: 'remove-member'; readonly id: MemberId; readonly via: string }
+  | { readonly kind: 'add-member'; readonly via: string }
+  /** The PVCs are deleted first, or the next pod would get them again. */
+  | { readonly kind: 'delete'; readonly claims: readonly Claim[]; readonly pod: Pod | null }
+  | { readonly kind: 'wait'; readonly for: Wait }
+  | { readonly kind: 'end' };
+
+export type Wait =
+  | { readonly kind: 'controller' | 'old-pod' | 'new-pod' | 'script' }
+  | { readonly kind: 'old-claim'; readonly claim: string }
+  | { readonly kind: 'node'; readonly detail: string | undefined }
+  | { readonly kind: 'member'; readonly problem: string };
+
+/** Throws a RefusalError if the replacement can't go on. */
+export function findNextStep(record: ReplaceRecord, observation: Observation, options: { force: boolean }): Step {
+  const settling = findSettlingStep(record, observation);
+  if (settling !== null) return settling;
+  checkQuorum(observation);
+  const progress = getProgress(record, observation);
+  if (progress.kind === 'removed' || progress.kind === 'to-remove') checkReplacement(record, observation, options);
+  const noted = noteProgress(record, progress, observation);
+  if (progress.kind === 'obsolete' || progress.kind === 'joined')
+    return saveIfChanged(record, noted) ?? finish(record, progress, observation);
+  const template = readTemplate(observation);
+  return prepare(record, noted, observation, template) ?? replace(record, progress, observation, template);
+}
+
+/**
+ * Returns the next step of giving up, or null if it is too late for that: only the old member is known to work without
+ * the edits.
+ */
+export function findStepBack(record: ReplaceRecord, observation: Observation): Step | null {
+  if (!observation.view.members.some(({ id }) => id === record.memberId)) return null;
+  return findSettlingStep(record, observation) ?? takeBack(record, observation);
+}
+
+function findSettlingStep(record: ReplaceRecord, { statefulSet }: Observation): Step | null {
+  return findUrgentHold(record, statefulSet) ?? (isObserved(statefulSet) ? null : wait({ kind: 'controller' }));
+}
+
+/** Saves the record, and makes the edits. Once a suitable pod exists, it no longer matters if they are reverted. */
+function prepare(stored: ReplaceRecord, noted: ReplaceRecord, observation: Observation, template: MemberTemplate) {
+  const pod = findPod(observation);
+  const needsPod = pod === undefined || isTerminating(pod) || findPodToDelete(noted, observation, template) === pod;
+  if (!needsPod) return saveIfChanged(stored, noted);
+  const save = saveIfChanged(stored, noteEdits(noted, observation, template));
+  return save ?? findNextEdit(stored, observation.statefulSet, template);
+}
+
+function replace(record: ReplaceRecord, progress: Progress, observation: Observation, template: MemberTemplate): Step {
+  if (progress.kind === 'added') return waitForMember(progress.member, observation) ?? wait({ kind: 'script' });
+  const others = listOthers(record, observation);
+  const via = others.find(({ id }) => isLeader(observation.view, id))?.pods[0];
+  if (via === undefined) return transferLeadership(others, observation);
+  // A Terminating PVC goes as soon as its pod does, and its volume with it.
+  const volume = listOldClaims(record, observation)
+    .map(({ spec }) => spec?.volumeName ?? '')
+    .find((name) => observation.volumes.get(name)?.kind === 'retainable');
+  if (volume !== undefined) return { kind: 'retain', volume };
+  // The member is removed first. Under its old ID, an empty member crashes, or makes etcd lose acknowledged writes.
+  if (progress.kind === 'to-remove') return { kind: 'remove-member', id: progress.member.id, via };
+  // It is added last. Otherwise a restarting container could join on the volume that is being deleted.
+  const step = deleteOld(record, observation, template) ?? waitForNewPod(observation, template);
+  return step ?? (template.initialPeerUrls === null ? wait({ kind: 'script' }) : { kind: 'add-member', via });
+}
+
+function transferLeadership(others: readonly MemberView[], { pods, guard }: Observation): Step {
+  const to = chooseSuccessor(
+    others,
+    pods.map((pod) => getPodFacts(readLivePod(pod), guard.spec)),
+  );
+  if (to === null) throw new Error('a healthy voter has no pod');
+  return { kind: 'transfer-leadership', to };
+}
+
+function deleteOld(record: ReplaceRecord, observation: Observation, template: MemberTemplate): Step | null {
+  const oldClaims = listOldClaims(record, observation);
+  const claims = oldClaims.filter((claim) => !isTerminating(claim));
+  const pod = findPodToDelete(record, observation, template);
+  if (pod !== undefined) return deletePod(pod, claims, observation);
+  if (claims.length > 0) return { kind: 'delete', claims, pod: null };
+  const claim = oldClaims[0]?.metadata?.name;
+  return claim === undefined ? null : wait({ kind: 'old-claim', claim });
+}
+
+function deletePod(pod: Pod, claims: readonly Claim[], { lostNode }: Observation): Step {
+  // A pod without a node does not hold its PVC, and would start on the new one with its old template.
+  if (!isScheduled(pod)) return { kind: 'delete', claims: [], pod };
+  // No kubelet finishes the deletion of a pod on a lost node.
+  if (!isTerminating(pod) || lostNode !== null) return { kind: 'delete', claims, pod };
+  return claims.length > 0 ? { kind: 'delete', claims, pod: null } : wait({ kind: 'old-pod' });
+}
+
+function waitForNewPod(observation: Observation, { claims }: MemberTemplate): Step | null {
+  const pod = findPod(observation);
+  if (pod === undefined || isTerminating(pod)) return wait({ kind: 'new-pod' });
+  if (isScheduled(pod)) return null;
+  // Before 1.27, Kubernetes creates a missing PVC only together with a new pod.
+  if (claims.some((name) => findClaim(observation, name) === undefined)) return { kind: 'delete', claims: [], pod };
+  return wait({ kind: 'node', detail: pod.status?.conditions?.find(({ type }) => type === 'PodScheduled')?.message });
+}
+
+function waitForMember(member: MemberView, observation: Observation): Step | null {
+  const problem = member.learner ? 'it is a learner' : findProblem(member, observation);
+  return problem === null ? null : wait({ kind: 'member', problem });
+}
+
+function finish(record: ReplaceRecord, progress: Progress, observation: Observation): Step {
+  const unverified = progress.kind === 'joined' ? waitForMember(progress.member, observation) : null;
+  if (unverified !== null) return unverified;
+  const step = takeBack(record, observation);
+  // In audit mode, nothing stops a rollout that restarts one member while another is down.
+  if (step.kind === 'resume-rollouts' && progress.kind === 'joined' && listPodsToRoll(record, observation).length > 0)
+    checkOthers(record, observation);
+  return step;
+}
+
+function takeBack(record: ReplaceRecord, observation: Observation): Step {
+  const step = findNextTakeBack(record, observation) ?? { kind: 'end' };
+  if (step.kind === 'resume-rollouts') checkRolloutKeepsData(record, observation);
+  return step;
+}
+
+function saveIfChanged(record: ReplaceRecord, next: ReplaceRecord): Step | null {
+  return JSON.stringify(next) === JSON.stringify(record) ? null : { kind: 'save', record: next };
+}
+
+function wait(reason: Wait): Step {
+  return { kind: 'wait', for: reason };
+}

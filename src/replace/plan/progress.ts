@@ -1,0 +1,114 @@
+/* Tells from etcd's member list and from the PVCs how far a replacement has come. The record holds no phase. */
+import { hasQuorum, type MemberView } from '../../decision/cluster-view.ts';
+import { listPodNames, type Claim, type Pod } from '../../repair/objects.ts';
+import { findClaim, findPod, isScheduled, type Objects, type Observation } from './observation.ts';
+import type { OldClaim, ReplaceRecord } from './record.ts';
+import { joinsWithoutData, readTemplate, type MemberTemplate } from './template.ts';
+
+export type Progress =
+  /** A restore or a scale-down has ended the need for a replacement. */
+  | { readonly kind: 'obsolete'; readonly cause: 'restored' | 'shrunk' }
+  /** The member has a new ID, has started, and runs on a new volume. It is never removed or wiped. */
+  | { readonly kind: 'joined'; readonly member: MemberView }
+  /** The member is the old one, or was added on the old volume, or has a pod that can't join. */
+  | { readonly kind: 'to-remove'; readonly member: MemberView }
+  | { readonly kind: 'removed' }
+  | { readonly kind: 'added'; readonly member: MemberView };
+
+/** Without a quorum there is no member list, and the result is `removed`. The checks then refuse every step. */
+export function getProgress(record: ReplaceRecord, observation: Observation): Progress {
+  const member = findMember(record, observation);
+  const cause = findObsolescence(record, member, observation);
+  if (cause !== null) return { kind: 'obsolete', cause };
+  if (member === undefined) return { kind: 'removed' };
+  if (member.id === record.memberId || hasOldVolume(record, observation)) return { kind: 'to-remove', member };
+  // A member gets its name when it first starts.
+  if (member.name !== '') return { kind: 'joined', member };
+  return { kind: mayHaveBootstrapped(observation, readTemplate(observation)) ? 'to-remove' : 'added', member };
+}
+
+export function findMember(
+  { peerUrls }: Pick<MemberTemplate, 'peerUrls'>,
+  { view, podName }: Observation,
+): MemberView | undefined {
+  return (
+    view.members.find((member) => member.peerUrls.some((url) => peerUrls.includes(url))) ??
+    view.members.find(({ pods }) => pods.includes(podName))
+  );
+}
+
+/** Returns the record of a new replacement. */
+export function beginRecord(observation: Observation): ReplaceRecord {
+  const template = readTemplate(observation);
+  const { peerUrls } = template;
+  const record = {
+    pod: observation.podName,
+    clusterId: observation.view.clusterId ?? '',
+    memberId: findMember(template, observation)?.id ?? null,
+    peerUrls: [...peerUrls],
+    podUid: null,
+    claims: [],
+  };
+  return withCurrentVolume(record, observation, template);
+}
+
+/** Returns the record with the new member, or with a pod and PVCs that turn out to need a replacement too. */
+export function noteProgress(record: ReplaceRecord, progress: Progress, observation: Observation): ReplaceRecord {
+  if (progress.kind === 'obsolete') return record;
+  if (progress.kind === 'added' || progress.kind === 'joined') return { ...record, newMemberId: progress.member.id };
+  const template = readTemplate(observation);
+  const isUsed =
+    progress.kind === 'to-remove' || record.newMemberId !== undefined || mayHaveBootstrapped(observation, template);
+  return isUsed ? withCurrentVolume(record, observation, template) : record;
+}
+
+/** Returns the recorded PVCs that still exist. Whoever can edit the StatefulSet can write the record, so only the pod's own count. */
+export function listOldClaims({ claims }: ReplaceRecord, objects: Objects): readonly Claim[] {
+  const templates = objects.statefulSet.spec?.volumeClaimTemplates ?? [];
+  return templates
+    .flatMap(({ metadata }) => findClaim(objects, `${metadata?.name}-${objects.podName}`) ?? [])
+    .filter(({ metadata }) => claims.some(({ uid }) => uid === metadata?.uid));
+}
+
+/** Returns the pod if it is the old one, holds an old PVC, or would not join. */
+export function findPodToDelete(record: ReplaceRecord, objects: Objects, template: MemberTemplate): Pod | undefined {
+  const pod = findPod(objects);
+  if (pod === undefined) return undefined;
+  const isOld = pod.metadata?.uid === record.podUid || !joinsWithoutData(pod, template.container.name, objects);
+  return isOld || (isScheduled(pod) && listOldClaims(record, objects).length > 0) ? pod : undefined;
+}
+
+function findObsolescence({ clusterId }: ReplaceRecord, member: MemberView | undefined, observation: Observation) {
+  const { view, statefulSet, podName } = observation;
+  if (!hasQuorum(view)) return null;
+  if (view.clusterId !== clusterId) return 'restored';
+  return member === undefined && !listPodNames(statefulSet).includes(podName) ? 'shrunk' : null;
+}
+
+function hasOldVolume(record: ReplaceRecord, observation: Observation): boolean {
+  if (listOldClaims(record, observation).length > 0) return true;
+  return findPod(observation)?.metadata?.uid === record.podUid && readTemplate(observation).claims.length === 0;
+}
+
+/** With the state `new`, etcd fills an empty volume with the old member's ID, and can then never join from it. */
+function mayHaveBootstrapped(objects: Objects, { container }: MemberTemplate): boolean {
+  const pod = findPod(objects);
+  return pod !== undefined && isScheduled(pod) && !joinsWithoutData(pod, container.name, objects);
+}
+
+function withCurrentVolume(record: ReplaceRecord, objects: Objects, template: MemberTemplate): ReplaceRecord {
+  const { newMemberId: _, ...rest } = record;
+  const added = template.claims
+    .flatMap((name) => findClaim(objects, name) ?? [])
+    .filter(({ metadata }) => !record.claims.some(({ uid }) => uid === metadata?.uid))
+    .map((claim) => toOldClaim(claim, objects));
+  const claims = [...record.claims, ...added];
+  return { ...rest, podUid: findPod(objects)?.metadata?.uid ?? record.podUid, claims };
+}
+
+function toOldClaim({ metadata: { name = '', uid = '' } = {}, spec }: Claim, { volumes }: Objects): OldClaim {
+  const volume = spec?.volumeName ?? '';
+  const state = volumes.get(volume);
+  if (state?.kind === 'retainable') return { name, uid, volume, reclaimPolicy: state.reclaimPolicy };
+  return state?.kind === 'retained' ? { name, uid, volume, reclaimPolicy: 'Retain' } : { name, uid };
+}

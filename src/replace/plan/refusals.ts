@@ -1,0 +1,223 @@
+import { ADD_MEMBER_LINK, formatRepairLink, formatReplacementLink } from '../../decision/messages/repair-page.ts';
+import { REPLACE_ANNOTATION } from '../../objects/replace-annotation.ts';
+import { ExpectedError } from '../../text/error.ts';
+import { truncateLine } from '../../text/sanitize.ts';
+
+/** Why the command does not begin, or does not go on. */
+export type Refusal =
+  | { readonly kind: 'no-stateful-set' | 'no-guard' | 'restore-unfinished' | 'unreadable-record' | 'not-confirmed' }
+  | { readonly kind: 'operator'; readonly owner: string }
+  | { readonly kind: 'other-replacement'; readonly pod: string }
+  | { readonly kind: 'bad-guard' | 'credentials' | 'login' | 'webhook'; readonly detail: string }
+  | { readonly kind: 'permissions'; readonly missing: readonly string[] }
+  | EtcdRefusal
+  | SetupRefusal;
+
+type EtcdRefusal =
+  | { readonly kind: 'no-quorum' | 'unreachable' | 'others-unhealthy'; readonly problems: readonly string[] }
+  | { readonly kind: 'learner'; readonly member: string }
+  | { readonly kind: 'too-few-voters'; readonly voters: number }
+  | { readonly kind: 'silent-leader' | 'corrupt-alarm' }
+  | { readonly kind: 'last-copy'; readonly cause: string };
+
+type SetupRefusal =
+  | { readonly kind: 'not-recreated' | 'which-container' | 'start-script' | 'state-not-editable' }
+  | { readonly kind: 'strategy'; readonly strategy: string }
+  | { readonly kind: 'founds-cluster'; readonly setting: string }
+  | { readonly kind: 'hidden-setting'; readonly option: string }
+  | { readonly kind: 'peer-urls'; readonly listed: readonly string[]; readonly configured: readonly string[] }
+  | { readonly kind: 'runs-elsewhere' | 'lower-pod-not-ready'; readonly pod: string }
+  | { readonly kind: 'unknown-directory'; readonly why: string }
+  | { readonly kind: 'other-volume'; readonly volume: string }
+  | { readonly kind: 'claim-not-recreated'; readonly claim: string }
+  | { readonly kind: 'shared-claim'; readonly claim: string; readonly pod: string }
+  | { readonly kind: 'not-retainable'; readonly volume: string; readonly detail: string }
+  | { readonly kind: 'rollout-deletes-data'; readonly pods: readonly string[] };
+
+/** What the messages of a run name. */
+export interface Target {
+  readonly pod: string;
+  readonly statefulSet: string;
+  /** The start of a kubectl command for this cluster and namespace. */
+  readonly kubectl: string;
+  /** Returns a command of etcd-guard for this cluster and namespace, such as `status`. */
+  readonly formatCommand: (...words: readonly string[]) => string;
+}
+
+export class RefusalError extends ExpectedError {
+  override readonly name = 'RefusalError';
+  readonly refusal: Refusal;
+
+  constructor(refusal: Refusal) {
+    super(refusal.kind);
+    this.refusal = refusal;
+  }
+}
+
+export function refuse(refusal: Refusal): never {
+  throw new RefusalError(refusal);
+}
+
+const BY_HAND = formatReplacementLink('replace-a-member-by-hand');
+
+/** Returns the cause, and in a line of its own the next step. */
+export function formatRefusal(refusal: Refusal, target: Target): string {
+  const [cause, next] = describeRefusal(refusal, target);
+  return `${truncateLine(cause, 2_000)}.\nNext: ${next}`;
+}
+
+// oxlint-disable-next-line complexity -- one case for each refusal
+function describeRefusal(refusal: Refusal, target: Target): readonly [cause: string, next: string] {
+  const { pod, statefulSet, kubectl, formatCommand } = target;
+  const byHand = `replace the member by hand: ${BY_HAND}`;
+  switch (refusal.kind) {
+    case 'no-stateful-set':
+      return [
+        `${pod} belongs to no StatefulSet of this namespace`,
+        "check the pod's name and the namespace. If an operator runs etcd, follow its manual.",
+      ];
+    case 'operator':
+      return [
+        `StatefulSet ${statefulSet} belongs to ${refusal.owner}, whose operator would interfere`,
+        "replace the member as that operator's manual says.",
+      ];
+    case 'no-guard':
+      return [
+        `no EtcdGuard selects ${pod}, and this command takes etcd's port and credentials from one`,
+        `apply the manifests that this prints:\n  ${formatCommand('init', statefulSet)}`,
+      ];
+    case 'bad-guard':
+      return [refusal.detail, `correct that first. For details, run:\n  ${formatCommand('status')}`];
+    case 'restore-unfinished':
+      return [
+        `a restore of StatefulSet ${statefulSet} is unfinished`,
+        `finish or undo it first. This shows how:\n  ${formatCommand('restore', statefulSet)}`,
+      ];
+    case 'other-replacement':
+      return [
+        `the replacement of ${refusal.pod} is unfinished`,
+        `finish it first:\n  ${formatCommand('replace', refusal.pod)}`,
+      ];
+    case 'unreadable-record':
+      return [
+        `the StatefulSet's annotation ${REPLACE_ANNOTATION} is not understood`,
+        'finish that replacement with the version of etcd-guard that began it.',
+      ];
+    case 'not-confirmed':
+      return ['the answer was not yes', 'to replace the member, run the command again and type yes, or add --yes.'];
+    case 'permissions':
+      return [`you lack these permissions: ${refusal.missing.join(', ')}`, 'get them, or ask somebody who has them.'];
+    case 'credentials':
+      return [
+        `the EtcdGuard's credentials for etcd can't be used: ${refusal.detail}`,
+        'correct that, or get the permission to read them. You can also give a password with --password-file.',
+      ];
+    case 'login':
+      return [
+        `changing the member list requires a user of etcd with the role root: ${refusal.detail}`,
+        "put that user's password into a file, and add --password-file FILE. Unless the user is root, also add --user NAME.",
+      ];
+    case 'webhook':
+      return [
+        `etcd-guard does not evaluate a dry-run deletion, so it might not allow the real ones: ${refusal.detail}`,
+        `bring its protection back first. This shows what is wrong:\n  ${formatCommand('status')}`,
+      ];
+    case 'no-quorum':
+      return [
+        `no quorum of etcd's members reports a leader${formatProblems(refusal.problems)}`,
+        `wait for the missing members. If they are permanently lost, restore etcd: ${formatRepairLink('the-quorum-is-lost')}`,
+      ];
+    case 'unreachable':
+      return [
+        `no member answers through kubectl port-forward, although their pods are Ready${formatProblems(refusal.problems)}`,
+        `check the EtcdGuard's spec.members. If etcd doesn't listen on its pod's loopback address, ${byHand}`,
+      ];
+    case 'others-unhealthy':
+      return [
+        `not all other members are healthy${formatProblems(refusal.problems)}`,
+        `wait until they are, or replace an unhealthy member first. If two of five members are lost, see ${BY_HAND}`,
+      ];
+    case 'learner':
+      return [`${refusal.member} is a learner`, `promote or remove it first: ${ADD_MEMBER_LINK}`];
+    case 'too-few-voters':
+      return [
+        `counting ${pod}, etcd has ${refusal.voters} of the three voters that a replacement needs`,
+        `add members first: ${ADD_MEMBER_LINK}`,
+      ];
+    case 'silent-leader':
+      return [
+        `${pod} is the leader, but does not answer, so it can't transfer its leadership`,
+        'wait for the election. If its node is only cut off from Kubernetes, power that node off.',
+      ];
+    case 'corrupt-alarm':
+      return [
+        'etcd has a CORRUPT alarm, so the others may be the damaged ones',
+        `find and replace the damaged member, and disarm the alarm: ${formatRepairLink('an-alarm-is-raised')}`,
+      ];
+    case 'last-copy':
+      return [
+        `${pod} may have the last good copy of some data: ${refusal.cause}`,
+        `if the others came back empty, see ${formatRepairLink('a-survivor-has-the-data')}\nIf ${pod} has bootstrapped a cluster of its own, see ${formatRepairLink('a-member-has-bootstrapped-its-own-cluster')}`,
+      ];
+    case 'not-recreated':
+      return [
+        `StatefulSet ${statefulSet} would not recreate ${pod}`,
+        `check the pod's name, and the StatefulSet's replicas:\n  ${kubectl} get statefulset ${statefulSet}`,
+      ];
+    case 'strategy':
+      return [
+        `the update strategy is ${refusal.strategy}, so the template can't be changed for ${pod} alone`,
+        `change the strategy first, or ${byHand}`,
+      ];
+    case 'which-container':
+      return ['the template does not show which one of its containers runs etcd', byHand];
+    case 'start-script':
+      return [
+        'a script or an entrypoint decides how etcd starts, so it is unknown how the member would rejoin',
+        byHand,
+      ];
+    case 'state-not-editable':
+      return ['a config file or a mounted script sets initial-cluster-state, and not to existing', byHand];
+    case 'founds-cluster':
+      return [
+        `with ${refusal.setting}, the new pod would not join with an empty volume`,
+        'remove that from the StatefulSet first.',
+      ];
+    case 'hidden-setting':
+      return [`the template does not show etcd's ${refusal.option}`, byHand];
+    case 'peer-urls':
+      return [
+        `the new member could not join: the template has the peer URLs ${refusal.configured.join(', ')}, but etcd's member list would have ${refusal.listed.join(', ')}`,
+        `make them match, or ${byHand}`,
+      ];
+    case 'runs-elsewhere':
+      return [`the member with the peer URL of ${pod} runs in ${refusal.pod}`, byHand];
+    case 'lower-pod-not-ready':
+      return [
+        `${refusal.pod} is not Ready, so under OrderedReady the StatefulSet would not recreate ${pod}`,
+        `find out why:\n  ${kubectl} describe pod ${refusal.pod}`,
+      ];
+    case 'unknown-directory':
+      return [`it is unknown which volume has the member's data: ${refusal.why}`, byHand];
+    case 'other-volume':
+      return [`the member's data is on ${refusal.volume}, and this command replaces only PVCs and emptyDirs`, byHand];
+    case 'claim-not-recreated':
+      return [`the PVC ${refusal.claim} comes from no volumeClaimTemplate, so nothing would recreate it`, byHand];
+    case 'shared-claim':
+      return [`${refusal.pod} also uses the PVC ${refusal.claim}`, byHand];
+    case 'not-retainable':
+      return [
+        `the PersistentVolume ${refusal.volume} can't be retained: ${refusal.detail}`,
+        "get the permission to get and patch PersistentVolumes. Or add --force, which may delete the old member's data.",
+      ];
+    case 'rollout-deletes-data':
+      return [
+        `a rollout would then restart ${refusal.pods.join(', ')}, whose data is on an emptyDir or on a PVC that is Terminating or Lost`,
+        `undo the change of the template, or turn rolling updates off: ${formatRepairLink('turn-rolling-updates-off')}`,
+      ];
+  }
+}
+
+function formatProblems(problems: readonly string[]): string {
+  return problems.length === 0 ? '' : ` (${problems.join('; ')})`;
+}

@@ -1,0 +1,167 @@
+/* The plan, the reasons for waiting, and the result, in words. */
+import { formatTable } from '../../cli/table.ts';
+import { getMemberName, isLeader, type MemberView } from '../../decision/cluster-view.ts';
+import { formatRepairLink } from '../../decision/messages/repair-page.ts';
+import type { KeyCount } from '../../etcd/types.ts';
+import { findManagingTool } from '../../objects/managing-tool.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
+import { quoteForShell } from '../../text/shell.ts';
+import { findProblem, hasDoomedClaim, listOthers, listPodsToRoll } from '../plan/checks.ts';
+import { noteEdits } from '../plan/edits.ts';
+import type { Wait } from '../plan/next-step.ts';
+import { findPod, type Observation, type VolumeState } from '../plan/observation.ts';
+import { findMember, getProgress, listOldClaims } from '../plan/progress.ts';
+import type { OldClaim, ReplaceRecord } from '../plan/record.ts';
+import { readTemplate, type MemberTemplate } from '../plan/template.ts';
+import type { Request } from './request.ts';
+
+const COLUMNS = ['POD', 'MEMBER', 'REVISION', 'KEYS', 'STATE'].map((title) => ({ title }));
+
+/** `counts` is by pod name. */
+export function formatMembers(observation: Observation, counts: ReadonlyMap<string, KeyCount | null>): string {
+  const rows = observation.view.members.map((member) => {
+    const { revision = '-', keys = '-' } = counts.get(member.pods[0] ?? '') ?? {};
+    const state = findProblem(member, observation) ?? (isLeader(observation.view, member.id) ? 'leader' : 'follower');
+    return [getMemberName(member), member.id, String(revision), String(keys), state].map(toSingleLine);
+  });
+  return formatTable(
+    COLUMNS,
+    rows.toSorted(([a = ''], [b = '']) => a.localeCompare(b, 'en', { numeric: true })),
+  );
+}
+
+export function formatPlan(record: ReplaceRecord, observation: Observation, request: Request): string {
+  const template = readTemplate(observation);
+  const member = findMember(record, observation);
+  const { strategy, state } = noteEdits(record, observation, template);
+  const edits = [
+    ...(strategy ? ['turn rolling updates off'] : []),
+    ...(state ? ['set initial-cluster-state to existing'] : []),
+  ];
+  const steps = [
+    edits.length > 0 && `${edits.join(' and ')} in the StatefulSet, and take that back at the end`,
+    member && isLeader(observation.view, member.id) && 'transfer the leadership',
+    member && `remove the member ${member.id} from etcd`,
+    ...describeDeletions(record, observation, template),
+    template.initialPeerUrls === null ? "let the new pod's start script add a new member" : 'add a new member',
+    'wait until that member has copied the data from the others',
+  ].filter((step) => typeof step === 'string');
+  const notes = [
+    ...describeLostNode(observation),
+    ...describeDoomedClaims(record, observation, request),
+    ...describeRollout(record, observation),
+    ...(edits.length > 0 ? describeGitOps(observation) : []),
+  ];
+  return [`To replace ${record.pod}, this command will:`, ...steps.map((step) => `  - ${step}`), ...notes].join('\n');
+}
+
+function describeDeletions(record: ReplaceRecord, observation: Observation, template: MemberTemplate): string[] {
+  const claims = listOldClaims(record, observation).map(({ metadata, spec: { volumeName = '' } = {} }) => {
+    const fate = describeVolume(volumeName, observation.volumes.get(volumeName), template);
+    return `delete the PVC ${metadata?.name}, ${fate}`;
+  });
+  const pod = findPod(observation);
+  const isOld = pod !== undefined && (pod.metadata?.uid === record.podUid || claims.length > 0);
+  const force = observation.lostNode === null ? '' : ' by force';
+  const data = template.usesEmptyDir ? ', which DELETES THE DATA on its emptyDir' : '';
+  return [...claims, ...(isOld ? [`delete the pod ${record.pod}${force}${data}`] : [])];
+}
+
+function describeVolume(name: string, state: VolumeState | undefined, { initialPeerUrls }: MemberTemplate): string {
+  if (state === undefined || state.kind === 'gone') return 'which has no volume';
+  if (state.kind === 'not-retainable')
+    return `which MAY DELETE THE DATA: its PersistentVolume ${name} can't be retained`;
+  const script = initialPeerUrls === null ? " (Bitnami's script may erase its data once the member is removed)" : '';
+  return `but retain its PersistentVolume ${name}${script}`;
+}
+
+function describeLostNode({ lostNode, podName }: Observation): string[] {
+  if (lostNode === null) return [];
+  return [
+    `The node ${lostNode} is lost, but waiting may be enough: the member rejoins with its data if the node returns, or if its volume can move to another node. The new ${podName} needs a node to run on.`,
+  ];
+}
+
+function describeDoomedClaims(record: ReplaceRecord, observation: Observation, request: Request): string[] {
+  const others = listOthers(record, observation).flatMap(({ pods }) => pods.slice(0, 1));
+  const doomed = others.filter((name) => hasDoomedClaim(findPod(observation, name) ?? {}, observation)).toSorted();
+  const [source] = doomed;
+  if (source === undefined) return [];
+  const save = ['--from', source, '--save', `${source}-${request.run}.db`, ...request.loginFlags];
+  const login = observation.guard.spec.members.auth && request.loginFlags.length === 0 ? ', with --password-file' : '';
+  return [
+    `Warning: the PVCs of ${doomed.join(', ')} are Terminating or Lost, so each of these members loses its data when its pod ends. Replace them next, and save a snapshot first${login}:\n  ${request.formatCommand('restore', request.statefulSet, ...save)}`,
+  ];
+}
+
+function describeRollout(record: ReplaceRecord, observation: Observation): string[] {
+  const names = listPodsToRoll(record, observation).map(({ metadata }) => metadata?.name);
+  return names.length === 0
+    ? []
+    : [`Afterwards, the unfinished rollout will continue, and restart ${names.join(', ')}.`];
+}
+
+function describeGitOps({ statefulSet }: Observation): string[] {
+  const tool = findManagingTool(statefulSet.metadata);
+  if (tool !== 'Argo CD' && tool !== 'Flux') return [];
+  return [
+    `${tool} manages the StatefulSet, and may revert the edits. Pause it first: docs/gitops.md#pause-for-a-repair`,
+  ];
+}
+
+export function describeWait(wait: Wait, { pod, statefulSet, kubectl }: Request): string {
+  const logs = `(its log: ${kubectl} logs ${pod} --all-containers)`;
+  switch (wait.kind) {
+    case 'controller':
+      return 'for the StatefulSet controller to see the edit';
+    case 'old-pod':
+      return `for the old pod ${pod} to end`;
+    case 'old-claim':
+      return `for the PVC ${wait.claim} to go, which another pod that mounts it would prevent`;
+    case 'new-pod':
+      return `for StatefulSet ${statefulSet} to create the pod ${pod}`;
+    case 'node':
+      return `for a node, because ${pod} is Pending${wait.detail === undefined ? '' : `: ${wait.detail}`}`;
+    case 'script':
+      return `for the start script of ${pod} to add its member ${logs}`;
+    case 'member':
+      return `for the new member: ${wait.problem}`;
+  }
+}
+
+export function formatResult(record: ReplaceRecord, observation: Observation, request: Request): string {
+  const progress = getProgress(record, observation);
+  const outcome =
+    progress.kind === 'joined'
+      ? formatSuccess(record, progress.member)
+      : 'The replacement has ended, and the StatefulSet is as it was.';
+  const remaining = new Set(listOldClaims(record, observation).map(({ metadata }) => metadata?.uid));
+  const volumes = record.claims.flatMap((claim) =>
+    remaining.has(claim.uid) ? describeUsedVolume(claim, observation) : describeOldVolume(claim, request),
+  );
+  return [outcome, ...volumes].join('\n');
+}
+
+function formatSuccess({ pod, clusterId }: ReplaceRecord, { id }: MemberView): string {
+  return `Replaced ${pod}: its new member ${id} is a healthy voter of the cluster ${clusterId}, and has caught up.`;
+}
+
+function describeUsedVolume({ volume = '', reclaimPolicy }: OldClaim, { volumes }: Observation): string[] {
+  const wasChanged = volumes.get(volume)?.kind === 'retained' && reclaimPolicy !== 'Retain';
+  return wasChanged ? [`The PersistentVolume ${toSingleLine(volume)} keeps the reclaim policy Retain.`] : [];
+}
+
+function describeOldVolume({ volume, reclaimPolicy }: OldClaim, { kubectl }: Request): string[] {
+  if (volume === undefined) return [];
+  const name = quoteForShell(toSingleLine(volume));
+  const intro = `The old volume is retained as the PersistentVolume ${name}. When you no longer need it, delete it`;
+  return [
+    reclaimPolicy === 'Delete'
+      ? `${intro} with its data:\n  ${kubectl} patch pv ${name} -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`
+      : `${intro}, and then its disk:\n  ${kubectl} delete pv ${name}`,
+  ];
+}
+
+export function formatUnfinished({ pod, resumeCommand }: Request): string {
+  return `UNFINISHED: the replacement of ${pod} has begun. To finish it, run:\n  ${resumeCommand}\nIf the new member can't start, see ${formatRepairLink('replace-a-member')}`;
+}

@@ -1,0 +1,163 @@
+/* The sequence of a run: check, show the plan, ask, and take the steps. A resumed run goes through the same. */
+import { isLeader } from '../../decision/cluster-view.ts';
+import { describeCause } from '../../decision/messages/causes.ts';
+import { Lock, LockedError } from '../../repair/lock.ts';
+import { UNCHANGED, type Outcome } from '../../repair/ports.ts';
+import { ExpectedError, formatError } from '../../text/error.ts';
+import { checkQuorum, checkReplacement, isLoginProblem, listOthers } from '../plan/checks.ts';
+import { findNextStep, findStepBack } from '../plan/next-step.ts';
+import { getStatefulSetName, type Observation } from '../plan/observation.ts';
+import { beginRecord, getProgress, noteProgress } from '../plan/progress.ts';
+import { formatRecord, parseRecord, type ReplaceRecord } from '../plan/record.ts';
+import { formatRefusal, refuse, RefusalError } from '../plan/refusals.ts';
+import { Loop } from './loop.ts';
+import { formatMembers, formatPlan, formatResult, formatUnfinished } from './messages.ts';
+import { Observer } from './observer.ts';
+import type { Permission, Ports } from './ports.ts';
+import type { Request } from './request.ts';
+
+const OBSOLETE = {
+  restored: 'etcd has a new cluster ID, as after a restore',
+  shrunk: 'the StatefulSet has been scaled down',
+};
+
+/** Executes a request, and cleans up afterwards. Errors are returned in the outcome, never thrown. */
+export function run(request: Request, ports: Ports): Promise<Outcome> {
+  return new Run(request, ports).execute();
+}
+
+class Run {
+  readonly request: Request;
+  readonly ports: Ports;
+  readonly observer: Observer;
+  readonly lock: Lock<ReplaceRecord>;
+  #hasLock = false;
+
+  constructor(request: Request, ports: Ports) {
+    this.request = request;
+    this.ports = ports;
+    this.observer = new Observer(ports, request.pod);
+    this.lock = new Lock(ports, request.run, { parse: parseRecord, format: formatRecord });
+  }
+
+  async execute(): Promise<Outcome> {
+    try {
+      await this.#replace();
+      return { exitCode: 0 };
+    } catch (error) {
+      return await this.#fail(error);
+    } finally {
+      await this.ports.beginCleanUp();
+      // If this fails, the next run waits for the lock to expire.
+      await this.lock.release().catch(() => undefined);
+    }
+  }
+
+  async #replace(): Promise<void> {
+    const { request, ports, observer, lock } = this;
+    lock.record = this.#checkRecord(parseRecord((await observer.readObjects()).statefulSet.metadata?.annotations));
+    await this.#checkPermissions();
+    const observation = await observer.observe();
+    checkQuorum(observation);
+    const isResumed = lock.record !== null;
+    const planned = lock.record ?? beginRecord(observation);
+    const mustAsk = await this.#plan(planned, observation);
+    if (request.dryRun) return ports.say('This was a dry run, so nothing was changed.');
+    if (mustAsk && !(await ports.confirm())) refuse({ kind: 'not-confirmed' });
+    await this.#acquireLock();
+    if (isResumed && lock.record === null) return ports.say('Another run has ended this replacement meanwhile.');
+    const record = this.#checkRecord(lock.record) ?? planned;
+    if (lock.record === null) await lock.save(record);
+    const end = await new Loop(this, record).run((current, observed) => findNextStep(current, observed, request));
+    ports.say(formatResult(end.record, end.observation, request));
+  }
+
+  /** Checks what is left to do, and shows it. Returns false if that is only to wait, and to take back the edits. */
+  async #plan(record: ReplaceRecord, observation: Observation): Promise<boolean> {
+    const { request, ports } = this;
+    const progress = getProgress(record, observation);
+    if (this.lock.record !== null) ports.say(`Resuming the replacement of ${record.pod}.`);
+    if (progress.kind === 'obsolete') ports.say(`Since ${OBSOLETE[progress.cause]}, it only takes back its edits.`);
+    if (progress.kind !== 'to-remove' && progress.kind !== 'removed') return false;
+    const noted = noteProgress(record, progress, observation);
+    checkReplacement(noted, observation, request);
+    await this.#checkAccess(noted, observation);
+    const counts = [...observation.proof.keys()].map(async (pod) => [pod, await ports.etcd.countKeys(pod)] as const);
+    ports.say(formatMembers(observation, new Map(await Promise.all(counts))));
+    ports.say(formatPlan(noted, observation, request));
+    return true;
+  }
+
+  #checkRecord(record: ReplaceRecord | null): ReplaceRecord | null {
+    if (record === null || record.pod === this.request.pod) return record;
+    // The name gets into a printed command, and whoever can edit the StatefulSet can write the record.
+    const isOwnPod = getStatefulSetName(record.pod) === this.request.statefulSet;
+    return refuse(isOwnPod ? { kind: 'other-replacement', pod: record.pod } : { kind: 'unreadable-record' });
+  }
+
+  /** A missing permission to read fails by itself, before anything is changed. */
+  async #checkPermissions(): Promise<void> {
+    const permissions: readonly Permission[] = [
+      ['patch', `statefulsets.apps/${this.request.statefulSet}`],
+      ['create', 'pods', '--subresource=portforward'],
+      ['patch', 'pods'],
+      ['delete', 'pods'],
+      ['delete', 'persistentvolumeclaims'],
+    ];
+    const allowed = await Promise.all(permissions.map((permission) => this.ports.kubernetes.isAllowed(permission)));
+    const missing = permissions.filter((_, index) => !allowed[index]).map((words) => words.join(' '));
+    if (missing.length > 0) refuse({ kind: 'permissions', missing });
+  }
+
+  /** Finds out before the member is removed whether etcd and the webhook will accept the steps. */
+  async #checkAccess(record: ReplaceRecord, observation: Observation): Promise<void> {
+    const { etcd, kubernetes } = this.ports;
+    const [follower = ''] = listOthers(record, observation)
+      .filter(({ id }) => !isLeader(observation.view, id))
+      .flatMap(({ pods }) => pods);
+    const cause = await etcd.findRootProblem(follower);
+    if (cause !== null && isLoginProblem(cause)) refuse({ kind: 'login', detail: describeCause(cause) });
+    if (cause !== null) throw new ExpectedError(`${follower} has not checked the login: ${describeCause(cause)}`);
+    const detail = await kubernetes.findWebhookProblem(follower);
+    if (detail !== null) refuse({ kind: 'webhook', detail });
+  }
+
+  async #acquireLock(): Promise<void> {
+    await this.lock.acquire();
+    this.#hasLock = true;
+  }
+
+  async #fail(error: unknown): Promise<Outcome> {
+    const { request, lock } = this;
+    const refusal = error instanceof RefusalError ? error.refusal : null;
+    const cause = refusal === null ? formatError(error) : formatRefusal(refusal, request);
+    const isOwn = lock.record?.pod === request.pod && !(error instanceof LockedError);
+    if (!isOwn) return { exitCode: 1, failure: { cause, state: UNCHANGED } };
+    // After any other failure the user is expected to resume, but a refusal may be permanent.
+    if (refusal !== null && !request.dryRun && (await this.#tryToGiveUp()))
+      return { exitCode: 1, failure: { cause, state: 'The member was not removed, and nothing is left to finish.' } };
+    return { exitCode: 3, failure: { cause, state: formatUnfinished(request) } };
+  }
+
+  /** If that fails too, the user is told of the refusal, and that the replacement is unfinished. */
+  #tryToGiveUp(): Promise<boolean> {
+    return this.#giveUp().catch(() => false);
+  }
+
+  /** Takes the edits back and ends the record, if the old member is still there. Returns false or rejects otherwise. */
+  async #giveUp(): Promise<boolean> {
+    const { request, ports, observer, lock } = this;
+    if (lock.record === null || findStepBack(lock.record, await observer.observe()) === null) return false;
+    if (!this.#hasLock) await this.#acquireLock();
+    const record = this.#checkRecord(lock.record);
+    if (record === null) return false;
+    const end = await new Loop(this, record).run((current, observed) => {
+      checkQuorum(observed);
+      const step = findStepBack(current, observed);
+      if (step === null) throw new Error('the member has been removed meanwhile');
+      return step;
+    });
+    ports.say(formatResult(end.record, end.observation, request));
+    return true;
+  }
+}

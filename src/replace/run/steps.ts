@@ -1,0 +1,55 @@
+/* Carries out one step, and says so. */
+import { REVISION_LABEL } from '../plan/edits.ts';
+import type { Step } from '../plan/next-step.ts';
+import type { Observation } from '../plan/observation.ts';
+import type { ReplaceRecord } from '../plan/record.ts';
+import type { Ports } from './ports.ts';
+
+export type Action = Exclude<Step, { kind: 'wait' | 'save' | 'end' }>;
+
+const PATCH_LINES = {
+  'hold-rollouts': 'Turned rolling updates off, so that no other pod restarts',
+  'set-state': 'Set initial-cluster-state to existing in the template',
+  'take-back-state': 'Took back the edit of initial-cluster-state',
+  'resume-rollouts': 'Turned rolling updates back on',
+  'give-back-fields': 'Gave the edited fields back to their former managers',
+};
+
+export async function perform(step: Action, record: ReplaceRecord, observation: Observation, ports: Ports) {
+  const { kubernetes, etcd } = ports;
+  switch (step.kind) {
+    case 'relabel':
+      await kubernetes.labelPod(step.pod, REVISION_LABEL, step.revision);
+      return ports.say(`Marked the pod ${step.pod.metadata?.name} as up to date, so that no rollout restarts it`);
+    case 'transfer-leadership':
+      await etcd.moveLeader(record.pod, step.to.id);
+      return ports.say(`Transferred the leadership to ${step.to.pod}`);
+    case 'retain':
+      await kubernetes.retainVolume(step.volume);
+      return ports.say(`Retained the PersistentVolume ${step.volume}`);
+    case 'remove-member':
+      await etcd.removeMember(step.via, step.id);
+      return ports.say(`Removed the member ${step.id}`);
+    case 'delete':
+      return deleteObjects(step, observation, ports);
+    case 'add-member':
+      await etcd.addMember(step.via, record.peerUrls);
+      return ports.say(`Added a member with the peer URL ${record.peerUrls.join(',')}`);
+    default:
+      await kubernetes.patchStatefulSet(step.patch);
+      return ports.say(PATCH_LINES[step.kind]);
+  }
+}
+
+async function deleteObjects({ claims, pod }: Action & { kind: 'delete' }, { lostNode }: Observation, ports: Ports) {
+  for (const claim of claims) {
+    await ports.kubernetes.deleteClaim(claim);
+    ports.say(`Deleted the PVC ${claim.metadata?.name}`);
+  }
+  if (pod === null) return;
+  // The shortest grace period: a restarted container's start script could add the member again, on the old volume.
+  await ports.kubernetes.deletePod(pod, lostNode === null ? 1 : 0);
+  ports.say(
+    `Deleted the pod ${pod.metadata?.name}${lostNode === null ? '' : ` by force, because ${lostNode} is lost`}`,
+  );
+}

@@ -1,0 +1,60 @@
+// The objects that the API server would return for a simulated cluster.
+import type { Claim as ClaimObject, Pod as PodObject, StatefulSet } from '../../src/repair/objects.ts';
+import { LABELS, NAMESPACE } from './objects.ts';
+import type { Claim, Pod, SimulatedCluster } from './simulated-cluster.ts';
+
+const DELETED = { deletionTimestamp: '2026-01-01T00:00:00Z' };
+
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- as kubectl, it returns what the caller expects
+function toWire<T>(object: object): T {
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- client-node's types differ only in their dates
+  return object as T;
+}
+
+export function toStatefulSet(cluster: SimulatedCluster): StatefulSet {
+  const { annotations, ownerReferences, generation, resourceVersion, spec, observed, updateRevision } = cluster;
+  const identity = { name: 'kv', namespace: NAMESPACE, generation, resourceVersion: String(resourceVersion) };
+  return toWire({
+    metadata: { ...identity, annotations, ownerReferences },
+    spec,
+    status: { observedGeneration: observed.generation, updateRevision },
+  });
+}
+
+export function toPod(pod: Pod, cluster: SimulatedCluster): PodObject {
+  const { name, uid, template, revision, claims, isTerminating, isOnLostNode } = pod;
+  const volumes = (cluster.spec.volumeClaimTemplates ?? []).map(({ metadata }) => ({
+    name: metadata?.name,
+    persistentVolumeClaim: { claimName: `${metadata?.name}-${name}` },
+  }));
+  const labels = { ...LABELS, 'controller-revision-hash': revision };
+  const nodeName = isOnLostNode ? 'lost-node' : 'node';
+  return toWire({
+    metadata: { name, uid, namespace: NAMESPACE, labels, ...(isTerminating && DELETED) },
+    spec: {
+      containers: template.spec?.containers,
+      volumes: [...(template.spec?.volumes ?? []), ...volumes],
+      ...(claims && { nodeName }),
+    },
+    status:
+      claims === null
+        ? {
+            phase: 'Pending',
+            conditions: [{ type: 'PodScheduled', status: 'False', message: '0/2 nodes are available' }],
+          }
+        : { phase: 'Running', conditions: [{ type: 'Ready', status: cluster.isRunning(pod) ? 'True' : 'False' }] },
+  });
+}
+
+export function toClaim({ name, uid, volume, isTerminating }: Claim): ClaimObject {
+  return {
+    metadata: { name, uid, ...(isTerminating && DELETED) },
+    spec: { volumeName: volume.name },
+    status: { phase: 'Bound' },
+  };
+}
+
+export function buildGuard(name = 'kv', content: object = {}) {
+  const metadata = { name, namespace: NAMESPACE, uid: `guard-${name}`, resourceVersion: '1' };
+  return { metadata, spec: { selector: { matchLabels: LABELS } }, ...content };
+}
