@@ -28,6 +28,7 @@ export function toPod(pod: Pod, cluster: SimulatedCluster): PodObject {
     persistentVolumeClaim: { claimName: `${metadata?.name}-${name}` },
   }));
   const labels = { ...LABELS, 'controller-revision-hash': revision };
+  const isReady = cluster.isRunning(pod) && !cluster.unready.has(name);
   const nodeName = isOnLostNode ? 'lost-node' : 'node';
   return toWire({
     metadata: { name, uid, namespace: NAMESPACE, labels, ...(isTerminating && DELETED) },
@@ -42,7 +43,7 @@ export function toPod(pod: Pod, cluster: SimulatedCluster): PodObject {
             phase: 'Pending',
             conditions: [{ type: 'PodScheduled', status: 'False', message: '0/2 nodes are available' }],
           }
-        : { phase: 'Running', conditions: [{ type: 'Ready', status: cluster.isRunning(pod) ? 'True' : 'False' }] },
+        : { phase: 'Running', conditions: [{ type: 'Ready', status: isReady ? 'True' : 'False' }] },
   });
 }
 

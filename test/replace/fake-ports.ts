@@ -1,5 +1,6 @@
 // One run of the command against a simulated cluster. Before and after each call, a hook may fail it or change the cluster.
 import type { Answer, ProofAnswer } from '../../src/decision/situation.ts';
+import type { Pod } from '../../src/repair/objects.ts';
 import type { Etcd, Kubernetes, Ports } from '../../src/replace/run/ports.ts';
 import type { Request } from '../../src/replace/run/request.ts';
 import { run } from '../../src/replace/run/run.ts';
@@ -21,7 +22,7 @@ export interface RunOptions {
   readonly before?: (call: Call) => unknown;
   readonly after?: (call: Call) => unknown;
   readonly request?: Partial<Request>;
-  readonly answer?: boolean;
+  readonly confirm?: () => Promise<boolean>;
   /** By default, the controllers run only while the command sleeps. */
   readonly isClusterFast?: boolean;
   readonly kubernetes?: Partial<Kubernetes>;
@@ -73,7 +74,7 @@ export async function runCommand(cluster: SimulatedCluster, options: RunOptions 
     kubernetes: intercept({ ...createKubernetes(cluster, witness), ...options.kubernetes }),
     etcd: intercept({ ...createEtcd(cluster, witness), ...options.etcd }),
     say: (text) => void lines.push(text),
-    confirm: () => Promise.resolve(options.answer ?? true),
+    confirm: options.confirm ?? (async () => true),
     throwIfInterrupted,
     async sleep(ms) {
       throwIfInterrupted();
@@ -130,6 +131,15 @@ class Witness {
   }
 }
 
+const internedPods = new Map<string, Pod>();
+
+/** The command parses each pod object once, so returning the same object for the same pod speeds the sweep up. */
+function intern(pod: Pod): Pod {
+  const key = JSON.stringify(pod);
+  if (!internedPods.has(key)) internedPods.set(key, pod);
+  return internedPods.get(key) ?? pod;
+}
+
 function fail(message: string): never {
   throw new ExpectedError(message);
 }
@@ -149,7 +159,7 @@ function createKubernetes(cluster: SimulatedCluster, witness: Witness): Kubernet
       return String(++cluster.resourceVersion);
     },
     listGuards: async () => [buildGuard()],
-    listPods: async () => cluster.pods.map((pod) => toPod(pod, cluster)),
+    listPods: async () => cluster.pods.map((pod) => intern(toPod(pod, cluster))),
     listClaims: async () => cluster.claims.map(toClaim),
     readConfigMap: async () => null,
     readNode: async (name) => (name === 'lost-node' ? null : {}),
@@ -215,7 +225,12 @@ function createEtcd(cluster: SimulatedCluster, witness: Witness): Etcd {
       const answers = pods.map(({ name }): [string, Answer] => {
         const status = getStatus(name);
         if (status === null) return [name, { kind: 'silent', cause: { kind: 'ConnectionRefused' } }];
-        const details = { term: 2n, appliedIndex: status.raftIndex, corrupt: [], noSpace: [] };
+        const details = {
+          term: 2n,
+          appliedIndex: status.raftIndex,
+          corrupt: cluster.hasCorruptAlarm ? [status.id] : [],
+          noSpace: [],
+        };
         return [name, { kind: 'status', ...status, ...details, memberList: cluster.listMembers() }];
       });
       return new Map(answers);

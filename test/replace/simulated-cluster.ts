@@ -69,6 +69,9 @@ export class SimulatedCluster {
   raftIndex = 100n;
   /** The pods whose etcd does not run, whatever their data. */
   readonly failed = new Set<string>();
+  /** The pods that fail their readiness probe, although their etcd works. */
+  readonly unready = new Set<string>();
+  hasCorruptAlarm = false;
   hasSpareNode = true;
   nowMs = 0;
   readonly violations: string[] = [];

@@ -3,7 +3,8 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { REPLACE_ANNOTATION } from '../../src/objects/replace-annotation.ts';
 import { LOCK_ANNOTATION } from '../../src/repair/lock.ts';
 import { ExpectedError } from '../../src/text/error.ts';
-import { runCommand, type Call, type RunOptions } from './fake-ports.ts';
+import { includesTier } from '../harness/runner/tier.ts';
+import { CHANGES, runCommand, type Call, type RunOptions } from './fake-ports.ts';
 import { findFaults, findHarm, snapshot } from './outcome.ts';
 import { POD, SimulatedCluster } from './simulated-cluster.ts';
 import { buildSpec, type Shape } from './objects.ts';
@@ -22,7 +23,7 @@ interface Setting extends Shape, Pick<RunOptions, 'isClusterFast'> {
 }
 
 const SETTINGS: Readonly<Record<string, Setting>> = {
-  'the leader': { prepare: (cluster) => (cluster.leader = cluster.findMember()?.id ?? null) },
+  'the leader': { isClusterFast: true, prepare: (cluster) => (cluster.leader = cluster.findMember()?.id ?? null) },
   'a wiped volume, with a flag and a separate WAL': {
     start: 'flag',
     storage: 'separate WAL',
@@ -69,6 +70,12 @@ const INTERRUPTIONS: Readonly<Record<string, readonly ['before' | 'after', Strik
 
 type Trial = ReturnType<typeof create> & { readonly resume: () => ReturnType<typeof runCommand> };
 
+/** Before the nightly tier, only the first setting meets each fault at each call. The others skip most of the reads. */
+function isSwept(setting: Setting, call: string, index: number): boolean {
+  const isWrite = CHANGES.has(call) || call === 'annotate';
+  return includesTier('nightly') || setting === SETTINGS['the leader'] || isWrite || index % 13 === 0;
+}
+
 /** Returns the first things that `check` finds wrong after a run has met the fault at one of its calls. */
 async function sweep(
   setting: Setting,
@@ -80,6 +87,7 @@ async function sweep(
   expect(calls).toContain('removeMember');
   const findings: string[] = [];
   for (const [index, name] of calls.entries()) {
+    if (!isSwept(setting, name, index)) continue;
     const { cluster, before } = create(setting);
     const first = await runCommand(cluster, {
       ...options,

@@ -106,7 +106,7 @@ export function isLoginProblem(cause: Cause): boolean {
   return ['LoginRejected', 'UserMissing', 'UserUnknown', 'RoleMissing'].includes(cause.kind);
 }
 
-function checkStatefulSet({ statefulSet, podName }: Objects): void {
+export function checkStatefulSet({ statefulSet, podName }: Objects): void {
   const pods = listPodNames(statefulSet);
   if (!pods.includes(podName) || statefulSet.metadata?.deletionTimestamp) refuse({ kind: 'not-recreated' });
   const { type, rollingUpdate } = statefulSet.spec?.updateStrategy ?? {};

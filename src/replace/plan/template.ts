@@ -36,7 +36,7 @@ export interface MemberTemplate {
 type Context = Pick<Objects, 'podName' | 'statefulSet' | 'guard' | 'configMaps'>;
 
 /** Refuses unless the StatefulSet's next pod can join with an empty volume, at least after an edit of the state. */
-export function readTemplate(context: Context): MemberTemplate {
+export const readTemplate = memoize((context: Context): MemberTemplate => {
   const pod = buildPod(context.statefulSet, context.podName);
   const container = findEtcdContainer(pod, context) ?? refuse({ kind: 'which-container' });
   const settings = readSettings(container, pod, context);
@@ -47,7 +47,7 @@ export function readTemplate(context: Context): MemberTemplate {
   const edited = withContainer(pod, setExisting(container, findStateSetting(container)));
   if (!joins && !joinsWithoutData(edited, container.name, context)) refuse({ kind: 'state-not-editable' });
   return { container, joins, ...findStorage(container, pod, context), ...readPeers(settings, addsItself, context) };
-}
+});
 
 /** Returns the pod that the StatefulSet would create. */
 export function buildPod({ metadata, spec }: StatefulSet, name: string): Pod {
@@ -82,10 +82,20 @@ export function joinsWithoutData(pod: Pod, containerName: string, context: Conte
   return state === EXISTING || (state === null && !isPartial && hasBitnamiScript(container));
 }
 
-export function readLivePod(pod: Pod): LivePod {
+export const readLivePod = memoize((pod: Pod): LivePod => {
   const live = toLivePod(parsePod(pod));
   if (live === null) throw new Error('a pod has no name or no namespace');
   return live;
+});
+
+/** Several checks read the same objects, and reading a pod's command line is slow. */
+function memoize<K extends object, V>(read: (key: K) => V): (key: K) => V {
+  const cache = new WeakMap<K, V>();
+  return (key) => {
+    const value = cache.get(key) ?? read(key);
+    cache.set(key, value);
+    return value;
+  };
 }
 
 function findEtcdContainer(pod: Pod, { guard }: Context): Container | undefined {

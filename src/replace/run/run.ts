@@ -4,7 +4,7 @@ import { describeCause } from '../../decision/messages/causes.ts';
 import { Lock, LockedError } from '../../repair/lock.ts';
 import { UNCHANGED, type Outcome } from '../../repair/ports.ts';
 import { ExpectedError, formatError } from '../../text/error.ts';
-import { checkQuorum, checkReplacement, isLoginProblem, listOthers } from '../plan/checks.ts';
+import { checkQuorum, checkReplacement, checkStatefulSet, isLoginProblem, listOthers } from '../plan/checks.ts';
 import { findNextStep, findStepBack } from '../plan/next-step.ts';
 import { getStatefulSetName, type Observation } from '../plan/observation.ts';
 import { beginRecord, getProgress, noteProgress } from '../plan/progress.ts';
@@ -60,6 +60,7 @@ class Run {
     const observation = await observer.observe();
     checkQuorum(observation);
     const isResumed = lock.record !== null;
+    if (!isResumed) checkStatefulSet(observation);
     const planned = lock.record ?? beginRecord(observation);
     const mustAsk = await this.#plan(planned, observation);
     if (request.dryRun) return ports.say('This was a dry run, so nothing was changed.');

@@ -1,0 +1,319 @@
+import type { V1Container, V1StatefulSetSpec } from '@kubernetes/client-node';
+import { expect, test } from 'vitest';
+import { REPLACE_ANNOTATION } from '../../src/objects/replace-annotation.ts';
+import { PHASE_ANNOTATION } from '../../src/objects/restore-annotation.ts';
+import { refuse, type Refusal } from '../../src/replace/plan/refusals.ts';
+import { buildGuard } from './api-objects.ts';
+import { DenialError, runCommand, type RunOptions } from './fake-ports.ts';
+import { getContainer, getPeerUrl, setVariable, type Shape } from './objects.ts';
+import { snapshot } from './outcome.ts';
+import { CLUSTER_ID, POD, SimulatedCluster } from './simulated-cluster.ts';
+
+interface Case extends Shape, RunOptions {
+  /** May return further options. */
+  readonly prepare?: (cluster: SimulatedCluster) => RunOptions | void;
+  readonly says: RegExp;
+}
+
+const buildRecord = (pod: string): string =>
+  JSON.stringify({ pod, clusterId: CLUSTER_ID, memberId: null, peerUrls: [], podUid: null, claims: [] });
+
+/** The member is down, and the EtcdGuard has this record of its PVC. */
+function recordVolume(cluster: SimulatedCluster, record: object): RunOptions {
+  cluster.fail(POD);
+  const uid = cluster.getPod().claims?.[0]?.uid ?? '';
+  const volumes = {
+    [uid]: { pod: POD, claim: `data-${POD}`, member: 'b1', clusterId: CLUSTER_ID, raftIndex: '1', ...record },
+  };
+  return { kubernetes: { listGuards: async () => [buildGuard('kv', { status: { volumes } })] } };
+}
+
+/** The template has changed, and the webhook holds the rollout up. */
+function outdatePods(cluster: SimulatedCluster): void {
+  for (const pod of cluster.pods) pod.revision = 'kv-older';
+}
+
+function useVolume(volume: object) {
+  return (spec: V1StatefulSetSpec): void => {
+    spec.volumeClaimTemplates = spec.volumeClaimTemplates?.filter(({ metadata }) => metadata?.name !== 'data') ?? [];
+    spec.template.spec?.volumes?.push({ name: 'data', ...volume });
+  };
+}
+
+function useScript(script: string) {
+  return (_spec: V1StatefulSetSpec, container: V1Container): void => void (container.command = ['sh', '-c', script]);
+}
+
+function useConfigFile(spec: V1StatefulSetSpec, container: V1Container): void {
+  container.args = ['--config-file=/etc/etcd/etcd.yaml'];
+  container.volumeMounts?.push({ name: 'config', mountPath: '/etc/etcd' });
+  spec.template.spec?.volumes?.push({ name: 'config', configMap: { name: 'config' } });
+}
+
+const deny = () => Promise.reject(new DenialError('persistentvolumes is forbidden'));
+const silence = { kind: 'silent', cause: { kind: 'ConnectionRefused' } } as const;
+
+/** The type makes sure that each refusal has a case. */
+const CASES: Readonly<Record<Refusal['kind'], readonly Case[]>> = {
+  'no-stateful-set': [{ kubernetes: { findStatefulSet: async () => null }, says: /belongs to no StatefulSet/ }],
+  operator: [
+    {
+      prepare: (cluster) => void cluster.ownerReferences.push({ kind: 'Etcd', name: 'main' }),
+      says: /belongs to Etcd main/,
+    },
+  ],
+  'no-guard': [{ kubernetes: { listGuards: async () => [] }, says: /no EtcdGuard selects kv-1[^]*etcd-guard init kv/ }],
+  'bad-guard': [
+    { kubernetes: { listGuards: async () => [buildGuard('a'), buildGuard('b')] }, says: /more than one EtcdGuard/ },
+    {
+      kubernetes: {
+        listGuards: async () => [buildGuard('kv', { spec: { ...buildGuard().spec, members: { port: 0 } } })],
+      },
+      says: /EtcdGuard shop\/kv is not valid/,
+    },
+  ],
+  'restore-unfinished': [
+    {
+      prepare: ({ annotations }) => void (annotations[PHASE_ANNOTATION] = 'swap 1 kv-0'),
+      says: /a restore of .* is unfinished/,
+    },
+  ],
+  'other-replacement': [
+    {
+      prepare: ({ annotations }) => void (annotations[REPLACE_ANNOTATION] = buildRecord('kv-2')),
+      says: /etcd-guard replace kv-2 -n shop/,
+    },
+  ],
+  'unreadable-record': ['{', buildRecord('--kubeconfig=x')].map((text) => ({
+    prepare: ({ annotations }) => void (annotations[REPLACE_ANNOTATION] = text),
+    says: /annotation .* is not understood/,
+  })),
+  'not-confirmed': [{ confirm: async () => false, says: /the answer was not yes/ }],
+  permissions: [
+    {
+      kubernetes: { isAllowed: async ([verb]) => verb !== 'delete' },
+      says: /: delete pods, delete persistentvolumeclaims\./,
+    },
+  ],
+  credentials: [
+    {
+      etcd: { ask: async () => refuse({ kind: 'credentials', detail: 'Secret shop/root does not exist' }) },
+      says: /Secret shop\/root/,
+    },
+  ],
+  login: [
+    {
+      etcd: { findRootProblem: async () => ({ kind: 'RoleMissing', method: null, user: 'ann' }) },
+      says: /'ann' lacks the root role[^]*--password-file/,
+    },
+    {
+      etcd: {
+        ask: async (_guard, pods) =>
+          new Map(
+            pods.map(({ name }) => [
+              name,
+              { kind: 'error', cause: { kind: 'UserMissing', method: 'Status', user: null } },
+            ]),
+          ),
+      },
+      says: /wants a user[^]*--password-file/,
+    },
+  ],
+  webhook: [
+    { kubernetes: { findWebhookProblem: async () => 'failed calling webhook' }, says: /failed calling webhook/ },
+  ],
+  'no-quorum': [
+    {
+      prepare: (cluster) => [POD, 'kv-2'].forEach((pod) => cluster.fail(pod)),
+      says: /no quorum .*kv-2: connection refused/,
+    },
+  ],
+  unreachable: [
+    {
+      etcd: { ask: async (_guard, pods) => new Map(pods.map(({ name }) => [name, silence])) },
+      says: /although their pods are Ready/,
+    },
+  ],
+  'others-unhealthy': [
+    { prepare: (cluster) => cluster.fail('kv-2'), says: /kv-2: connection refused/ },
+    {
+      prepare: (cluster) => void (cluster.getPod('kv-2').isTerminating = true),
+      says: /kv-2: .*(terminating|being deleted)/i,
+    },
+    { replicas: 5, prepare: (cluster) => [POD, 'kv-4'].forEach((pod) => cluster.loseNode(pod)), says: /two of five/ },
+    { etcd: { prove: async () => new Map() }, says: /kv-0: serves no reads/ },
+    {
+      prepare(cluster) {
+        const entry = { pod: 'kv-2', time: new Date(cluster.nowMs).toISOString(), by: 'drain', reason: 'Spared' };
+        const status = { disruptedPods: { [cluster.getPod('kv-2').uid]: entry } };
+        return { kubernetes: { listGuards: async () => [buildGuard('kv', { status })] } };
+      },
+      says: /kv-2: its deletion was allowed/,
+    },
+  ],
+  learner: [{ prepare: (cluster) => void (cluster.addMember('kv-3').learner = true), says: /is a learner/ }],
+  'too-few-voters': [{ replicas: 2, says: /etcd has 2 of the three voters/ }],
+  'silent-leader': [
+    {
+      prepare(cluster) {
+        cluster.leader = cluster.findMember()?.id ?? null;
+        cluster.getPod().isOnLostNode = true;
+      },
+      says: /kv-1 is the leader, but does not answer/,
+    },
+  ],
+  'corrupt-alarm': [{ prepare: (cluster) => void (cluster.hasCorruptAlarm = true), says: /CORRUPT alarm/ }],
+  'last-copy': [
+    {
+      prepare: (cluster) => void (cluster.getDisk(cluster.getPod()).raftIndex = 900n),
+      says: /had reached raft index 900/,
+    },
+    {
+      prepare: (cluster) => void Object.assign(cluster.getDisk(cluster.getPod()), { clusterId: 'c2', raftIndex: 1n }),
+      says: /is of cluster id c2[^]*#a-member-has-bootstrapped-its-own-cluster/,
+    },
+    { prepare: (cluster) => recordVolume(cluster, { raftIndex: '900' }), says: /had reached raft index 900/ },
+    { prepare: (cluster) => recordVolume(cluster, { clusterId: 'c2' }), says: /is of cluster id c2/ },
+  ],
+  'not-recreated': [{ request: { pod: 'kv-3' }, says: /would not recreate kv-3/ }],
+  strategy: [
+    { change: (spec) => void (spec.updateStrategy = { type: 'Recreate' }), says: /strategy is Recreate/ },
+    {
+      change: (spec) => void (spec.updateStrategy = { type: 'RollingUpdate', rollingUpdate: { partition: 1 } }),
+      says: /partition 1/,
+    },
+  ],
+  'which-container': [
+    {
+      change: ({ template }, container) => void template.spec?.containers.push({ ...container, name: 'second' }),
+      says: /which one of its containers/,
+    },
+  ],
+  'start-script': [
+    useScript('etcdctl member add "$HOSTNAME"; exec etcd'),
+    useScript(
+      'if [ -d /data ]; then exec etcd --initial-cluster-state=new; fi; exec etcd --initial-cluster-state=existing',
+    ),
+    useScript('exec /start.sh'),
+  ].map((change) => ({ change, says: /a script or an entrypoint decides/ })),
+  'state-not-editable': [
+    {
+      change: useConfigFile,
+      kubernetes: {
+        readConfigMap: async () => ({ 'etcd.yaml': 'data-dir: /data/etcd\ninitial-cluster-state: new\n' }),
+      },
+      says: /a config file/,
+    },
+  ],
+  'founds-cluster': [
+    { change: (_spec, container) => void (container.args = ['--force-new-cluster']), says: /with --force-new-cluster/ },
+    {
+      start: 'Bitnami',
+      change: (_spec, container) => setVariable(container, 'ETCD_START_FROM_SNAPSHOT', 'yes'),
+      says: /FROM_SNAPSHOT/,
+    },
+    {
+      change: (spec) =>
+        spec.volumeClaimTemplates?.forEach(
+          (claim) => (claim.spec = { dataSource: { kind: 'VolumeSnapshot', name: 'a' } }),
+        ),
+      says: /the dataSource of data/,
+    },
+  ],
+  'hidden-setting': [
+    {
+      change: useScript('exec etcd --initial-cluster "$(cat /peers)"'),
+      says: /does not show etcd's initial-cluster\./,
+    },
+    {
+      start: 'Bitnami',
+      change: (_spec, container) =>
+        ['ETCD_INITIAL_CLUSTER', 'ETCD_INITIAL_ADVERTISE_PEER_URLS'].forEach((name) =>
+          setVariable(container, name, null),
+        ),
+      says: /initial-advertise-peer-urls/,
+    },
+  ],
+  'peer-urls': [
+    {
+      change: (_spec, container) =>
+        setVariable(container, 'ETCD_INITIAL_CLUSTER', `kv-0=${getPeerUrl('kv-0')},kv-1=${getPeerUrl('kv-1')}`),
+      says: /the template has the peer URLs \S+ \S+, but/,
+    },
+    {
+      change: (_spec, container) =>
+        setVariable(container, 'ETCD_INITIAL_ADVERTISE_PEER_URLS', 'https://$(ETCD_NAME).kv:2380'),
+      says: /https:\/\/kv-1\.kv:2380, but/,
+    },
+  ],
+  'runs-elsewhere': [
+    {
+      prepare(cluster) {
+        const [first, second] = [POD, 'kv-2'].map((pod) => cluster.getDisk(cluster.getPod(pod)));
+        if (first && second) [first.member, second.member] = [second.member, first.member];
+      },
+      says: /runs in kv-2/,
+    },
+  ],
+  'lower-pod-not-ready': [
+    {
+      change: (spec) => void (spec.podManagementPolicy = 'OrderedReady'),
+      prepare: (cluster) => void cluster.unready.add('kv-0'),
+      says: /kv-0 is not Ready/,
+    },
+  ],
+  'unknown-directory': [
+    { change: (_spec, container) => setVariable(container, 'ETCD_DATA_DIR', null), says: /unknown which volume/ },
+  ],
+  'other-volume': [
+    { change: useVolume({ hostPath: { path: '/var/lib/etcd' } }), says: /is on hostPath/ },
+    { change: (_spec, container) => setVariable(container, 'ETCD_DATA_DIR', '/elsewhere'), says: /is on no volume/ },
+  ],
+  'claim-not-recreated': [
+    { change: useVolume({ persistentVolumeClaim: { claimName: 'shared' } }), says: /the PVC shared comes from no/ },
+  ],
+  'shared-claim': [
+    {
+      prepare(cluster) {
+        const pod = cluster.getPod('kv-2');
+        const volumes = [{ name: 'other', persistentVolumeClaim: { claimName: 'data-kv-1' } }];
+        Object.assign(pod, { template: { spec: { containers: [getContainer(pod.template)], volumes } } });
+      },
+      says: /kv-2 also uses the PVC data-kv-1/,
+    },
+  ],
+  'not-retainable': [{ retainVolume: deny }, { readPersistentVolume: deny }].map((kubernetes) => ({
+    kubernetes,
+    says: /can't be retained: persistentvolumes is forbidden[^]*--force/,
+  })),
+  'rollout-deletes-data': [
+    { storage: 'emptyDir', prepare: outdatePods, says: /would then restart kv-0, kv-2,/ },
+    {
+      prepare(cluster) {
+        outdatePods(cluster);
+        for (const claim of cluster.claims) claim.isTerminating = claim.name === 'data-kv-2';
+      },
+      says: /would then restart kv-2,/,
+    },
+  ],
+};
+
+const ALL = Object.entries(CASES).flatMap(([kind, cases]) => cases.map((one) => ({ ...one, kind })));
+
+test.each(ALL)(
+  '$kind: refuses with $says and a next step, and changes nothing',
+  async ({ kind, prepare, says, ...rest }) => {
+    const cluster = new SimulatedCluster(rest);
+    const options = { ...rest, ...(prepare?.(cluster) ?? {}) };
+    const before = snapshot(cluster);
+    // --force skips no other check.
+    const request = { ...options.request, force: kind !== 'not-retainable' };
+
+    const { exitCode, output, changes } = await runCommand(cluster, { ...options, request });
+
+    expect(output).toMatch(says);
+    expect(output).toMatch(/\.\nNext: \w[^]*\nThis run has not changed etcd or its data\.$/);
+    expect({ exitCode, changes }).toEqual({ exitCode: 1, changes: [] });
+    expect(snapshot(cluster)).toEqual(before);
+  },
+);

@@ -1,0 +1,332 @@
+import type { V1StatefulSetSpec } from '@kubernetes/client-node';
+import { describe, expect, test } from 'vitest';
+import { REPLACE_ANNOTATION } from '../../src/objects/replace-annotation.ts';
+import { LOCK_ANNOTATION } from '../../src/repair/lock.ts';
+import { ExpectedError } from '../../src/text/error.ts';
+import { DenialError, runCommand, type Call, type RunOptions } from './fake-ports.ts';
+import { getContainer, getPeerUrl, getState, setVariable, STATE, type Shape } from './objects.ts';
+import { findFaults, findHarm, findLeftovers, snapshot } from './outcome.ts';
+import { POD, SimulatedCluster } from './simulated-cluster.ts';
+
+function create(shape: Shape = {}) {
+  const cluster = new SimulatedCluster(shape);
+  return { cluster, before: snapshot(cluster) };
+}
+
+/** Runs the command until it has made this call. */
+async function runUntil(cluster: SimulatedCluster, name: string, options: RunOptions = {}) {
+  const result = await runCommand(cluster, { ...options, after: (call) => call.name === name && call.interrupt() });
+  expect(result.exitCode).toBe(3);
+  return result;
+}
+
+function once(name: string, act: () => void): (call: Call) => void {
+  let isDone = false;
+  return (call) => {
+    if (call.name !== name || isDone) return;
+    isDone = true;
+    act();
+  };
+}
+
+const undoState = (spec: V1StatefulSetSpec): void => {
+  const variable = getContainer(spec.template).env?.find(({ name }) => name === STATE);
+  if (variable) variable.value = 'new';
+};
+
+describe('a replacement', () => {
+  test('takes its steps in the order that keeps the quorum and the old data', async () => {
+    const { cluster, before } = create();
+    cluster.leader = cluster.findMember()?.id ?? null;
+    const { exitCode, changes, output } = await runCommand(cluster);
+    const [patch, deletePod] = ['patchStatefulSet', 'deletePod'];
+    expect(changes).toEqual(
+      [
+        [patch, patch],
+        ['moveLeader', 'retainVolume', 'removeMember', 'deleteClaim', deletePod],
+        // The next pod was created before the old PVC had gone.
+        [deletePod, 'addMember'],
+        ['labelPod', patch, patch],
+      ].flat(),
+    );
+    expect([exitCode, findFaults(cluster, before)]).toEqual([0, []]);
+    expect(output).toMatch(/^kv-1 +a\d+ +43 +42 +leader$/m);
+    expect(output).toMatch(/\n {2}kubectl -n shop patch pv pv-4 -p '.*"Delete"}}'$/);
+  });
+
+  test.each(['existing', 'Bitnami'] as const)('with the start "%s" leaves the spec alone', async (start) => {
+    const { cluster, before } = create({ start });
+    const { changes } = await runCommand(cluster);
+    expect(findFaults(cluster, before)).toEqual([]);
+    expect(cluster.generation).toBe(1);
+    expect(changes.includes('addMember')).toBe(start === 'existing');
+  });
+
+  test('keeps a strategy that was OnDelete before', async () => {
+    const { cluster, before } = create({ change: (spec) => void (spec.updateStrategy = { type: 'OnDelete' }) });
+    await runCommand(cluster);
+    expect(findFaults(cluster, before)).toEqual([]);
+  });
+
+  test('reads the settings from a config file that has the state existing', async () => {
+    const { cluster, before } = create({
+      start: 'existing',
+      change(spec, container) {
+        container.args = ['--config-file=/etc/etcd/etcd.yaml'];
+        setVariable(container, 'ETCD_DATA_DIR', '/ignored');
+        container.volumeMounts?.push({ name: 'config', mountPath: '/etc/etcd' });
+        spec.template.spec?.volumes?.push({ name: 'config', configMap: { name: 'config' } });
+      },
+    });
+    const peers = cluster.podNames.map((pod) => `${pod}=${getPeerUrl(pod)}`).join();
+    const file = `data-dir: /data/etcd\ninitial-cluster-state: existing\ninitial-cluster: ${peers}\n`;
+    await runCommand(cluster, { kubernetes: { readConfigMap: async () => ({ 'etcd.yaml': file }) } });
+    expect(findFaults(cluster, before)).toEqual([]);
+  });
+
+  test('only shows its plan in a dry run', async () => {
+    const { cluster, before } = create();
+    const { exitCode, output } = await runCommand(cluster, { request: { dryRun: true } });
+    expect(output).toContain('delete the PVC data-kv-1, but retain its PersistentVolume pv-4');
+    expect([exitCode, snapshot(cluster)]).toEqual([0, before]);
+  });
+
+  test('says that waiting may be enough for a lost node, and that its pod is deleted by force', async () => {
+    const { cluster } = create();
+    cluster.loseNode();
+    const { output } = await runCommand(cluster, { request: { dryRun: true } });
+    expect(output).toMatch(/delete the pod kv-1 by force\n[^]*lost-node is lost, but waiting may be enough/);
+  });
+
+  test('replaces all members in turn whose PVCs are Terminating, and offers a snapshot first', async () => {
+    const { cluster } = create();
+    for (const claim of cluster.claims) claim.isTerminating = claim.name.startsWith('data-');
+    const outputs: string[] = [];
+    for (const pod of cluster.podNames) {
+      const before = snapshot(cluster);
+      outputs.push((await runCommand(cluster, { request: { pod } })).output);
+      expect(findFaults(cluster, before, pod)).toEqual([]);
+    }
+    expect(outputs[0]).toMatch(
+      /Warning: the PVCs of kv-1, kv-2 .*\n {2}etcd-guard restore kv --from kv-1 --save \S+ -n shop\n/,
+    );
+    expect(outputs[2]).not.toContain('Warning');
+  });
+
+  test("with --force goes on although the volume can't be retained, and offers no command for that volume", async () => {
+    const { cluster, before } = create();
+    const kubernetes = { retainVolume: () => Promise.reject(new DenialError('forbidden')) };
+    const { output } = await runCommand(cluster, { kubernetes, request: { force: true } });
+    expect(findFaults(cluster, before)).toEqual(['a volume was deleted']);
+    expect(output).toContain('MAY DELETE THE DATA');
+    expect(output).not.toContain(' pv pv-4');
+  });
+
+  test('holds an unfinished rollout, and lets it continue only once all members are healthy', async () => {
+    const { cluster, before } = create({ start: 'existing' });
+    for (const pod of cluster.pods) pod.revision = 'kv-older';
+    // The controller sees the hold before it would delete a pod, as it does while the webhook denies that.
+    cluster.observed = { generation: 1, spec: { ...cluster.spec, updateStrategy: { type: 'OnDelete' } } };
+    const { output } = await runUntil(cluster, 'addMember');
+    expect(output).toContain('the unfinished rollout will continue, and restart kv-0, kv-2');
+    cluster.settle();
+    cluster.fail('kv-0');
+    expect((await runCommand(cluster)).exitCode).toBe(3);
+    expect(cluster.spec.updateStrategy?.type).toBe('OnDelete');
+    cluster.failed.clear();
+    expect((await runCommand(cluster)).exitCode).toBe(0);
+    expect([...findHarm(cluster, before), ...findLeftovers(cluster, before)]).toEqual([]);
+  });
+
+  test('says why the new pod is Pending, times out, and finishes once there is a node', async () => {
+    const { cluster, before } = create();
+    cluster.hasSpareNode = false;
+    const { exitCode, output, changes } = await runCommand(cluster);
+    expect(output).toMatch(
+      /timed out while waiting for a node, because kv-1 is Pending: 0\/2 nodes[^]*\n {2}etcd-guard replace kv-1/,
+    );
+    expect([exitCode, changes.includes('addMember')]).toEqual([3, false]);
+    cluster.hasSpareNode = true;
+    await runCommand(cluster);
+    expect(findFaults(cluster, before)).toEqual([]);
+  });
+
+  test('does not end before the new member has served a linearizable read', async () => {
+    const { cluster } = create();
+    await runUntil(cluster, 'addMember');
+    cluster.settle();
+    const { exitCode, output, changes } = await runCommand(cluster, { etcd: { prove: async () => new Map() } });
+    expect(output).toContain('waiting for the new member: serves no reads');
+    expect([exitCode, changes]).toEqual([3, []]);
+  });
+
+  test('finishes for a member that somebody has removed by hand', async () => {
+    const { cluster, before } = create();
+    cluster.removeMember();
+    const { changes } = await runCommand(cluster);
+    expect(changes).not.toContain('removeMember');
+    expect(findFaults(cluster, before)).toEqual([]);
+  });
+
+  test('does not replace the member twice if another run has done so while the prompt was open', async () => {
+    const { cluster, before } = create();
+    const confirm = async () => (await runCommand(cluster)).exitCode === 0;
+    const { exitCode, changes } = await runCommand(cluster, { confirm });
+    expect([exitCode, changes, findFaults(cluster, before)]).toEqual([0, [], []]);
+  });
+
+  test('does not begin while another run renews the lock', async () => {
+    const { cluster } = create();
+    const before = () => (cluster.annotations = { [LOCK_ANNOTATION]: `other ${cluster.nowMs}` });
+    const { exitCode, output, changes } = await runCommand(cluster, { before });
+    expect(output).toContain('another run is at work');
+    expect([exitCode, changes]).toEqual([1, []]);
+  });
+
+  test('repeats a deletion that the webhook has failed to answer', async () => {
+    const { cluster, before } = create();
+    const fail = once('deleteClaim', () => {
+      throw new ExpectedError('failed calling webhook');
+    });
+    expect((await runCommand(cluster, { before: fail })).exitCode).toBe(0);
+    expect(findFaults(cluster, before)).toEqual([]);
+  });
+});
+
+describe('if a tool reverts the StatefulSet', () => {
+  test('the command says so, and replaces a new volume on which etcd has bootstrapped', async () => {
+    const { cluster, before } = create();
+    const revert = once('deletePod', () => {
+      cluster.editSpec(undoState);
+      cluster.settle();
+      cluster.getPod().isTerminating = true;
+      cluster.settle();
+      cluster.settle();
+    });
+    const { output, changes } = await runCommand(cluster, { after: revert });
+    expect(output).toMatch(/waiting to repeat the edit of the template\. .*GitOps/);
+    expect(changes.filter((name) => name === 'deleteClaim')).toHaveLength(2);
+    expect(findFaults(cluster, before)).toEqual([]);
+  });
+
+  test('the member is not removed while the edit never lasts', async () => {
+    const { cluster, before } = create();
+    const after = ({ name }: Call) => name === 'patchStatefulSet' && cluster.editSpec(undoState);
+    const { output, changes } = await runCommand(cluster, { after });
+    expect(output).toMatch(/timed out/);
+    expect(new Set(changes)).toEqual(new Set(['patchStatefulSet']));
+    expect(findHarm(cluster, before)).toEqual([]);
+  });
+
+  test('rolling updates are turned off again at once while the template has the edit', async () => {
+    const { cluster, before } = create();
+    const revert = () =>
+      cluster.editSpec((spec) => Object.assign(spec, { updateStrategy: before.spec.updateStrategy }));
+    await runCommand(cluster, { after: once('addMember', revert) });
+    expect(findFaults(cluster, before)).toEqual([]);
+  });
+
+  test('a change of the template that was made meanwhile is kept', async () => {
+    const { cluster } = create();
+    const upgrade = () => cluster.editSpec(({ template }) => (getContainer(template).image = 'etcd:3.6'));
+    await runCommand(cluster, { after: once('removeMember', upgrade) });
+    const { template, updateStrategy } = cluster.spec;
+    expect([getContainer(template).image, getState(template), updateStrategy?.type]).toEqual([
+      'etcd:3.6',
+      'new',
+      'RollingUpdate',
+    ]);
+  });
+});
+
+describe('a resumed replacement', () => {
+  test('takes its edits back if the answer is no while the old member is there', async () => {
+    const { cluster, before } = create();
+    await runUntil(cluster, 'retainVolume');
+    const { exitCode, output } = await runCommand(cluster, { confirm: async () => false });
+    cluster.settle();
+    expect(output).toContain('pv-4 keeps the reclaim policy Retain');
+    expect([exitCode, cluster.members]).toEqual([1, before.members]);
+    expect([...findHarm(cluster, before, 'none'), ...findLeftovers(cluster, before)]).toEqual([]);
+  });
+
+  test('stays unfinished if the answer is no after the removal', async () => {
+    const { cluster } = create();
+    await runUntil(cluster, 'removeMember');
+    const { exitCode, changes } = await runCommand(cluster, { confirm: async () => false });
+    expect([exitCode, changes]).toEqual([3, []]);
+  });
+
+  test('only takes its edits back after a restore', async () => {
+    const { cluster, before } = create();
+    await runUntil(cluster, 'removeMember');
+    cluster.clusterId = 'c2';
+    const member = cluster.addMember(POD);
+    [member.hasStarted, cluster.getDisk(cluster.getPod()).member] = [true, member.id];
+    const { exitCode, changes, output } = await runCommand(cluster, { confirm: async () => false });
+    cluster.settle();
+    expect([exitCode, new Set(changes)]).toEqual([0, new Set(['patchStatefulSet'])]);
+    expect([...findHarm(cluster, before, 'none'), ...findLeftovers(cluster, before)]).toEqual([]);
+    expect(output).not.toMatch(/patch pv|delete pv/);
+  });
+
+  test('only takes its edits back after a scale-down', async () => {
+    const { cluster } = create();
+    const request = { pod: 'kv-2' };
+    await runUntil(cluster, 'removeMember', { request });
+    cluster.editSpec((spec) => (spec.replicas = 2));
+    const { exitCode, changes } = await runCommand(cluster, { request });
+    expect([exitCode, new Set(changes), cluster.annotations]).toEqual([0, new Set(['patchStatefulSet']), {}]);
+  });
+
+  test('only takes its edits back after a repair by hand', async () => {
+    const { cluster, before } = create();
+    await runUntil(cluster, 'deletePod');
+    cluster.settle();
+    cluster.getPod().isTerminating = true;
+    cluster.addMember(POD);
+    cluster.settle();
+    cluster.settle();
+    const { changes } = await runCommand(cluster);
+    expect(new Set(changes)).toEqual(new Set(['labelPod', 'patchStatefulSet']));
+    expect(findFaults(cluster, before)).toEqual([]);
+  });
+
+  test("removes a member again that Bitnami's script has added on the old volume", async () => {
+    const { cluster, before } = create({ start: 'Bitnami' });
+    await runUntil(cluster, 'removeMember');
+    cluster.settle();
+    cluster.settle();
+    expect(cluster.findMember()?.hasStarted).toBe(true);
+    expect((await runCommand(cluster)).changes).toContain('removeMember');
+    expect(findFaults(cluster, before)).toEqual([]);
+  });
+
+  test('never wipes a new member that has started, even if it is down', async () => {
+    const { cluster } = create();
+    await runUntil(cluster, 'addMember');
+    cluster.settle();
+    cluster.fail(POD);
+    const { exitCode, changes } = await runCommand(cluster);
+    expect([exitCode, changes]).toEqual([3, []]);
+  });
+
+  test('starts over with another volume once somebody has removed the new member', async () => {
+    const { cluster, before } = create();
+    await runUntil(cluster, 'labelPod');
+    cluster.removeMember();
+    const { output } = await runCommand(cluster);
+    expect(findFaults(cluster, before)).toEqual([]);
+    expect(output.match(/ patch pv /g)).toHaveLength(2);
+  });
+
+  test("deletes no other pod's PVC that somebody has written into the record", async () => {
+    const { cluster, before } = create();
+    await runUntil(cluster, 'removeMember');
+    const [{ name, uid } = { name: '', uid: '' }] = cluster.claims;
+    const text = cluster.annotations[REPLACE_ANNOTATION] ?? '';
+    cluster.annotations[REPLACE_ANNOTATION] = text.replace('"claims":[', `$&${JSON.stringify({ name, uid })},`);
+    await runCommand(cluster);
+    expect(findFaults(cluster, before)).toEqual([]);
+  });
+});
