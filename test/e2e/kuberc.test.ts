@@ -149,7 +149,7 @@ describe('pasted commands', () => {
   test('bring etcd-guard back after replacing its CA', async () => {
     await paste(`KUBERC=off kubectl delete deployment etcd-guard -n etcd-guard --ignore-not-found`);
     await install();
-    await paste(`yes | { ${readReplaceCa().trim()}; }`);
+    await paste(`{ ${readReplaceCa().trim()}; } < <(yes)`);
     expect(await readReplicas()).toBe('2');
   });
 
@@ -161,7 +161,7 @@ describe('pasted commands', () => {
     const block = readBlock('docs/remove-etcd.md:delete-data', { STATEFULSET: 'kept', NS: 'default' });
     const commands = block.replace('PVC...', 'data-kept-0');
     await expect(paste(commands)).rejects.toMatchObject({ stdout: expect.not.stringContaining('data-kept-0') });
-    expect(await paste(`yes | { ${commands.trim()}; }`)).toContain('data-kept-0');
+    expect(await paste(`{ ${commands.trim()}; } < <(yes)`)).toContain('data-kept-0');
   });
 
   // Without bracketed paste, a prompt reads the lines that the shell has not read yet.
@@ -196,7 +196,7 @@ describe('pasted commands', () => {
     const block = readBlock('docs/auto-protect.md:remove-guards');
     await paste(`{ ${block.trim()}; } || true`);
     expect(await exists('namespaces -l etcd-guard.io/protect=auto')).toBe(true);
-    await paste(`yes | { ${block.trim()}; }`);
+    await paste(`{ ${block.trim()}; } < <(yes)`);
     expect(await exists('namespaces -l etcd-guard.io/protect=auto')).toBe(false);
   });
 
