@@ -21,21 +21,24 @@ export function toStatefulSet(cluster: SimulatedCluster): StatefulSet {
   });
 }
 
+function getNodeName({ isOnLostNode }: Pod): string {
+  return isOnLostNode ? 'lost-node' : 'node';
+}
+
 export function toPod(pod: Pod, cluster: SimulatedCluster): PodObject {
-  const { name, uid, template, revision, claims, isTerminating, isOnLostNode } = pod;
+  const { name, uid, template, revision, claims, isTerminating } = pod;
   const volumes = (cluster.spec.volumeClaimTemplates ?? []).map(({ metadata }) => ({
     name: metadata?.name,
     persistentVolumeClaim: { claimName: `${metadata?.name}-${name}` },
   }));
   const labels = { ...LABELS, 'controller-revision-hash': revision };
   const isReady = cluster.isRunning(pod) && !cluster.unready.has(name);
-  const nodeName = isOnLostNode ? 'lost-node' : 'node';
   return toWire({
     metadata: { name, uid, namespace: NAMESPACE, labels, ...(isTerminating && DELETED) },
     spec: {
       containers: template.spec?.containers,
       volumes: [...(template.spec?.volumes ?? []), ...volumes],
-      ...(claims && { nodeName }),
+      ...(claims && { nodeName: getNodeName(pod) }),
     },
     status:
       claims === null

@@ -10,8 +10,9 @@ import { snapshot } from './outcome.ts';
 import { CLUSTER_ID, POD, SimulatedCluster } from './simulated-cluster.ts';
 
 interface Case extends Shape, RunOptions {
-  /** May return further options. */
-  readonly prepare?: (cluster: SimulatedCluster) => RunOptions | void;
+  readonly prepare?: (cluster: SimulatedCluster) => void;
+  /** Returns the status of the EtcdGuard. */
+  readonly getStatus?: (cluster: SimulatedCluster) => object;
   readonly says: RegExp;
 }
 
@@ -19,13 +20,13 @@ const buildRecord = (pod: string): string =>
   JSON.stringify({ pod, clusterId: CLUSTER_ID, memberId: null, peerUrls: [], podUid: null, claims: [] });
 
 /** The member is down, and the EtcdGuard has this record of its PVC. */
-function recordVolume(cluster: SimulatedCluster, record: object): RunOptions {
+function recordVolume(cluster: SimulatedCluster, record: object) {
   cluster.fail(POD);
   const uid = cluster.getPod().claims?.[0]?.uid ?? '';
   const volumes = {
     [uid]: { pod: POD, claim: `data-${POD}`, member: 'b1', clusterId: CLUSTER_ID, raftIndex: '1', ...record },
   };
-  return { kubernetes: { listGuards: async () => [buildGuard('kv', { status: { volumes } })] } };
+  return { volumes };
 }
 
 /** The template has changed, and the webhook holds the rollout up. */
@@ -143,10 +144,9 @@ const CASES: Readonly<Record<Refusal['kind'], readonly Case[]>> = {
     { replicas: 5, prepare: (cluster) => [POD, 'kv-4'].forEach((pod) => cluster.loseNode(pod)), says: /two of five/ },
     { etcd: { prove: async () => new Map() }, says: /kv-0: serves no reads/ },
     {
-      prepare(cluster) {
+      getStatus(cluster) {
         const entry = { pod: 'kv-2', time: new Date(cluster.nowMs).toISOString(), by: 'drain', reason: 'Spared' };
-        const status = { disruptedPods: { [cluster.getPod('kv-2').uid]: entry } };
-        return { kubernetes: { listGuards: async () => [buildGuard('kv', { status })] } };
+        return { disruptedPods: { [cluster.getPod('kv-2').uid]: entry } };
       },
       says: /kv-2: its deletion was allowed/,
     },
@@ -172,8 +172,8 @@ const CASES: Readonly<Record<Refusal['kind'], readonly Case[]>> = {
       prepare: (cluster) => void Object.assign(cluster.getDisk(cluster.getPod()), { clusterId: 'c2', raftIndex: 1n }),
       says: /is of cluster id c2[^]*#a-member-has-bootstrapped-its-own-cluster/,
     },
-    { prepare: (cluster) => recordVolume(cluster, { raftIndex: '900' }), says: /had reached raft index 900/ },
-    { prepare: (cluster) => recordVolume(cluster, { clusterId: 'c2' }), says: /is of cluster id c2/ },
+    { getStatus: (cluster) => recordVolume(cluster, { raftIndex: '900' }), says: /had reached raft index 900/ },
+    { getStatus: (cluster) => recordVolume(cluster, { clusterId: 'c2' }), says: /is of cluster id c2/ },
   ],
   'not-recreated': [{ request: { pod: 'kv-3' }, says: /would not recreate kv-3/ }],
   strategy: [
@@ -185,7 +185,8 @@ const CASES: Readonly<Record<Refusal['kind'], readonly Case[]>> = {
   ],
   'which-container': [
     {
-      change: ({ template }, container) => void template.spec?.containers.push({ ...container, name: 'second' }),
+      change: ({ template }, container) =>
+        void template.spec?.containers.push(Object.assign(structuredClone(container), { name: 'second' })),
       says: /which one of its containers/,
     },
   ],
@@ -302,9 +303,11 @@ const ALL = Object.entries(CASES).flatMap(([kind, cases]) => cases.map((one) => 
 
 test.each(ALL)(
   '$kind: refuses with $says and a next step, and changes nothing',
-  async ({ kind, prepare, says, ...rest }) => {
+  async ({ kind, prepare, getStatus, says, ...rest }) => {
     const cluster = new SimulatedCluster(rest);
-    const options = { ...rest, ...(prepare?.(cluster) ?? {}) };
+    prepare?.(cluster);
+    const guard = buildGuard('kv', { status: getStatus?.(cluster) });
+    const options = { ...rest, kubernetes: { listGuards: async () => [guard], ...rest.kubernetes } };
     const before = snapshot(cluster);
     // --force skips no other check.
     const request = { ...options.request, force: kind !== 'not-retainable' };

@@ -125,8 +125,8 @@ describe('a replacement', () => {
   test('holds an unfinished rollout, and lets it continue only once all members are healthy', async () => {
     const { cluster, before } = create({ start: 'existing' });
     for (const pod of cluster.pods) pod.revision = 'kv-older';
-    // The controller sees the hold before it would delete a pod, as it does while the webhook denies that.
-    cluster.observed = { generation: 1, spec: { ...cluster.spec, updateStrategy: { type: 'OnDelete' } } };
+    // The controller deletes no pod until the next edit, as if the webhook denied that.
+    cluster.observed.spec.updateStrategy = { type: 'OnDelete' };
     const { output } = await runUntil(cluster, 'addMember');
     expect(output).toContain('the unfinished rollout will continue, and restart kv-0, kv-2');
     cluster.settle();

@@ -26,6 +26,12 @@ export function run(request: Request, ports: Ports): Promise<Outcome> {
   return new Run(request, ports).execute();
 }
 
+/** A pod that the StatefulSet lacks is refused here. With a record, it would pass for a scale-down. */
+function begin(observation: Observation): ReplaceRecord {
+  checkStatefulSet(observation);
+  return beginRecord(observation);
+}
+
 class Run {
   readonly request: Request;
   readonly ports: Ports;
@@ -60,8 +66,7 @@ class Run {
     const observation = await observer.observe();
     checkQuorum(observation);
     const isResumed = lock.record !== null;
-    if (!isResumed) checkStatefulSet(observation);
-    const planned = lock.record ?? beginRecord(observation);
+    const planned = lock.record ?? begin(observation);
     const mustAsk = await this.#plan(planned, observation);
     if (request.dryRun) return ports.say('This was a dry run, so nothing was changed.');
     if (mustAsk && !(await ports.confirm())) refuse({ kind: 'not-confirmed' });
