@@ -23,7 +23,7 @@ RUN --mount=type=secret,id=npmrc,target=/root/.npmrc npm ci --ignore-scripts --n
 COPY rolldown.config.ts tsconfig.json ./
 COPY src ./src
 COPY scripts/notices.ts scripts/source-links.ts ./scripts/
-# Where this version's files can be read. With it, messages have links in place of paths such as docs/repair.md.
+# Where this version's files can be read. With it, messages have links in place of paths such as docs/repair/README.md.
 ARG ETCD_GUARD_SOURCE_URL=
 # The image's own node: the one in node_modules comes by an install script.
 RUN node node_modules/rolldown/bin/cli.mjs --config rolldown.config.ts

@@ -127,7 +127,7 @@ Measures what etcd-guard costs, and what it saves etcd's clients. All parts toge
                        of the tables
   --from FILE          measures nothing, and generates the docs' passages from the JSON of an earlier run
 
-With UPDATE_DOCS=1 it writes its figures into README.md, docs/performance.md and
+With UPDATE_DOCS=1 it writes its figures into README.md, docs/reference/performance.md and
 docs/dev/benchmark.md. It then also saves the JSON, by default in local/bench.json.
 Exit code: 0 all targets were met, 1 a target was missed or a part failed, 2 wrong usage.
 

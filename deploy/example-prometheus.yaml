@@ -1,7 +1,7 @@
 # kubectl apply -f deploy/example-prometheus.yaml
 #
 # A small Prometheus for docs/tutorial.md and scripts/minikube-demo.sh. It scrapes only etcd-guard, and loses its data
-# when its pod is deleted. docs/metrics.md explains how to set up your own Prometheus.
+# when its pod is deleted. docs/operate/metrics.md explains how to set up your own Prometheus.
 apiVersion: v1
 kind: ConfigMap
 metadata:

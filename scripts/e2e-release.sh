@@ -129,7 +129,7 @@ check_changed_version() {
 check_link() {
   local page anchor
   story_show "$@"
-  [[ "$story_output" =~ "$source_url/"([a-z/-]+\.md)#([a-z-]+) ]] || story_fail "there is no link to $source_url"
+  [[ "$story_output" =~ "$source_url/"([A-Za-z/-]+\.md)#([a-z-]+) ]] || story_fail "there is no link to $source_url"
   page="${BASH_REMATCH[1]}" anchor="${BASH_REMATCH[2]}"
   grep -qiE "^#+ ${anchor//-/[^a-z]+}\$|<a id=\"$anchor\"" "$root/$page" || story_fail "$page has no section $anchor"
 }

@@ -5,7 +5,7 @@
 # counts the pods that still have injected content.
 #
 # Warning: Deletion protection ends. Kubernetes then deletes the PVCs whose owner was deleted, and their data is lost.
-# Look for such PVCs first (docs/uninstall.md).
+# Look for such PVCs first (docs/install/uninstall.md).
 #
 #   uninstall.sh [--keep-guards] [--dry-run]
 #

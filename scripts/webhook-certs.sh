@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Creates a serving certificate for etcd-guard. You don't need this script if etcd-guard or cert-manager issues the
-# certificate: see docs/certificates.md.
+# certificate: see docs/operate/certificates.md.
 #
 #   scripts/webhook-certs.sh [option]... DIRECTORY
 #

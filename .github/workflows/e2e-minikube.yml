@@ -11,19 +11,19 @@ on:
       - .github/workflows/e2e-minikube.yml
       - Dockerfile
       - deploy/**
-      - docs/alarms-and-credentials.md
-      - docs/certificates.md
-      - docs/deletion-protection.md
-      - docs/lost-quorum.md
-      - docs/members.md
-      - docs/metrics.md
-      - docs/observability.md
-      - docs/operating.md
-      - docs/overrides.md
+      - docs/repair/alarms-and-credentials.md
+      - docs/operate/certificates.md
+      - docs/protect/deletion-protection.md
+      - docs/repair/lost-quorum.md
+      - docs/repair/members.md
+      - docs/operate/metrics.md
+      - docs/reference/observability.md
+      - docs/operate/operating.md
+      - docs/operate/overrides.md
       - docs/dev/releasing.md
-      - docs/repair.md
+      - docs/repair/README.md
       - docs/runbooks/**
-      - docs/security.md
+      - docs/operate/security.md
       - docs/tutorial.md
       - package-lock.json
       - scripts/e2e-cluster.sh

@@ -15,7 +15,7 @@ export const COUNTS: readonly (readonly [keyof Counts, string])[] = [
 const COLUMNS = ['Scenario', 'Measurement', 'No protection', 'PodDisruptionBudget', 'etcd-guard'];
 export const ALL_SCENARIOS = [...SCENARIOS, ...FAULT_SCENARIOS];
 
-/** Returns the table of docs/performance.md. It leaves out a count that is 0 in every run of a scenario. */
+/** Returns the table of docs/reference/performance.md. It leaves out a count that is 0 in every run of a scenario. */
 export function formatAllCounts(runs: readonly Run[]): string {
   const lines = ALL_SCENARIOS.flatMap((scenario) => {
     const counted = COUNTS.flatMap(([count, label]) => {

@@ -10,7 +10,7 @@ export function describeCost({ plainDelete, leader, follower }: All['requestMs']
     `Measured at the API server, deleting a pod takes ${formatMs(plainDelete, 1)} without a webhook.`,
     `With etcd-guard, a denied deletion of the leader takes ${describe(leader)},`,
     `and an allowed deletion of a follower takes ${describe(follower)}.`,
-    'See [the command and the hardware](docs/performance.md#what-it-costs).',
+    'See [the command and the hardware](docs/reference/performance.md#what-it-costs).',
   ].join('\n');
 }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { buildPassages } from './passages.ts';
 import type { Results } from './results.ts';
 
-export const PAGES = ['README.md', 'docs/performance.md', 'docs/dev/benchmark.md'];
+export const PAGES = ['README.md', 'docs/reference/performance.md', 'docs/dev/benchmark.md'];
 const ROOT = join(import.meta.dirname, '../..');
 /** A marker, an empty line, and the passage that it names: everything up to the next empty line. */
 const PASSAGE = /^<!-- bench: ([\w-]+) -->\n\n(?:.+\n)+/gm;

@@ -2,7 +2,7 @@
 #
 # For a kubeadm control plane with three nodes. First install etcd-guard with the component
 # deploy/webhook/components/control-plane. For other control planes, including k3s, RKE2 and k0s, `etcd-guard init -n
-# kube-system` prints the equivalent of both (docs/control-plane.md).
+# kube-system` prints the equivalent of both (docs/protect/control-plane.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,4 +1,4 @@
-# To stop all members on purpose, first suspend this EtcdGuard (docs/remove-etcd.md):
+# To stop all members on purpose, first suspend this EtcdGuard (docs/operate/remove-etcd.md):
 # kubectl patch etcdguard etcd -n etcd --type=merge -p '{"spec":{"suspend":true}}'
 apiVersion: etcd-guard.io/v1alpha1
 kind: EtcdGuard

@@ -117,7 +117,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           resources:
-            # The heap size follows the memory limit (deploy/webhook/node.env). docs/performance.md shows how much
+            # The heap size follows the memory limit (deploy/webhook/node.env). docs/reference/performance.md shows how much
             # memory many EtcdGuards need. There is no CPU limit, because throttling would only delay responses.
             requests:
               # On a busy node a replica gets only this much CPU, and must still answer a drain's evictions in time.

@@ -12,7 +12,7 @@ spec:
   policyTypes: [Ingress, Egress]
   ingress:
     # Admission requests are admitted from any source, because the API server's address differs between clusters. If you
-    # know that address, add a "from" with an ipBlock. docs/security.md describes what a forged request can do.
+    # know that address, add a "from" with an ipBlock. docs/operate/security.md describes what a forged request can do.
     - ports:
         - port: https
           protocol: TCP
@@ -28,5 +28,5 @@ spec:
           protocol: TCP
   egress:
     # The API server's port differs between clusters, and etcd may run in any namespace. Without this rule, any other
-    # egress policy in this namespace would block etcd-guard. docs/security.md shows how to narrow the rule.
+    # egress policy in this namespace would block etcd-guard. docs/operate/security.md shows how to narrow the rule.
     - {}

@@ -1,5 +1,5 @@
 # While etcd-guard is down, pods in namespaces labelled etcd-guard.io/protect: enabled can't be deleted or evicted
-# (docs/guard-down.md). The following command ends that, and all other denials except those of deletion protection.
+# (docs/operate/guard-down.md). The following command ends that, and all other denials except those of deletion protection.
 # Before Kubernetes 1.30, omit the last argument.
 # kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io
 apiVersion: admissionregistration.k8s.io/v1

@@ -61,7 +61,7 @@ export const VALUES: readonly Value[] = [
   {
     name: 'mode',
     description:
-      '`enforce` denies unsafe requests. `audit` allows them, reports what would be denied, and overrides every failure policy with `Ignore`. Read docs/audit-mode.md before you switch from `enforce` to `audit`.',
+      '`enforce` denies unsafe requests. `audit` allows them, reports what would be denied, and overrides every failure policy with `Ignore`. Read docs/install/audit-mode.md before you switch from `enforce` to `audit`.',
     schema: { enum: MODES },
     defaultValue: 'enforce',
   },

@@ -132,7 +132,7 @@ const ROWS: readonly Row[] = [
     panels: [
       {
         title: 'Denials by reason',
-        description: 'Dry runs are left out. docs/reasons.md explains the reasons.',
+        description: 'Dry runs are left out. docs/reference/reasons.md explains the reasons.',
         kind: 'timeseries',
         unit: 'none',
         width: 12,

@@ -13,14 +13,14 @@ export const RULES = `${MONITORING}/etcd-guard.rules.yml`;
 /** Generates files from the metrics and the alerts. Returns the content of each file by its path. */
 export async function generateFiles(root: string): Promise<ReadonlyMap<string, string>> {
   const alerts = await readAlerts(join(root, RULES));
-  const docs = await readFile(join(root, 'docs/metrics.md'), 'utf8');
+  const docs = await readFile(join(root, 'docs/operate/metrics.md'), 'utf8');
   const tables: readonly (readonly [string, string])[] = [
     ['metrics', renderMetricsTable()],
     ['labels', renderLabelsTable()],
     ['alerts', renderAlertsTable(alerts)],
   ];
   const files = [
-    ['docs/metrics.md', tables.reduce((text, [name, table]) => replaceBetween(text, name, table), docs)],
+    ['docs/operate/metrics.md', tables.reduce((text, [name, table]) => replaceBetween(text, name, table), docs)],
     await formatFile(`${MONITORING}/prometheus-rule.yaml`, prometheusRule(alerts)),
     await formatFile('deploy/webhook/components/dashboard/etcd-guard.json', buildDashboard()),
   ] as const;

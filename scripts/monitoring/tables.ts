@@ -51,7 +51,7 @@ export function renderLabelsTable(): string {
 /** A row for each alert. */
 export function renderAlertsTable(alerts: readonly Alert[]): string {
   const rows = alerts.map((rule) => [
-    `[${rule.alert}](runbooks/${rule.alert}.md)`,
+    `[${rule.alert}](../runbooks/${rule.alert}.md)`,
     rule.labels.severity,
     formatDelay(rule),
   ]);
@@ -64,7 +64,8 @@ export const ALL_METRICS = [METRICS, ...(await loadHooks(ADD_ONS, 'metricDescrip
 );
 
 function formatValues(label: string, values: readonly string[]): string {
-  if (label === 'reason' && values.length > MAX_LISTED_REASONS) return 'the [reason](reasons.md) of the answer';
+  if (label === 'reason' && values.length > MAX_LISTED_REASONS)
+    return 'the [reason](../reference/reasons.md) of the answer';
   return values.map((value) => (value === '' ? 'empty' : `\`${value}\``)).join(', ');
 }
 

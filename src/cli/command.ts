@@ -59,7 +59,7 @@ export function defineCommand<Config, Resources extends { close(): void }>(
 }
 
 const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
-  forbidden: 'docs/command-line.md lists the permissions that you need; --context selects another user.',
+  forbidden: 'docs/reference/command-line.md lists the permissions that you need; --context selects another user.',
   unauthorized: 'Log in to the cluster again: your token or client certificate may have expired.',
   'not-found': 'Is this the right cluster? --context selects another one.',
   unreachable: 'Is it up, and is it the right cluster? --context selects another one.',
@@ -69,7 +69,7 @@ const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
 /** Matches the RBAC error under `kubectl exec` in etcd-guard's pod, where `--context` would not help. */
 const SERVICE_ACCOUNT_FORBIDDEN = /is forbidden: User "system:serviceaccount:/;
 const OWN_PERMISSIONS_HINT =
-  'Run it with your own permissions (the plugin: kubectl etcd-guard); docs/command-line.md lists the permissions that you need.';
+  'Run it with your own permissions (the plugin: kubectl etcd-guard); docs/reference/command-line.md lists the permissions that you need.';
 
 /** Returns the message to print for an error, with a hint if there is one. */
 export function describeError(error: unknown): string {

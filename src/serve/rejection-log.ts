@@ -1,7 +1,7 @@
 import type { RejectionKind } from '../webhook/server/rejection.ts';
 import type { Logger } from '../telemetry/logger.ts';
 
-/** Log lines per minute for each kind of rejection, as documented in docs/observability.md. */
+/** Log lines per minute for each kind of rejection, as documented in docs/reference/observability.md. */
 const MAX_LINES_PER_MINUTE = 10;
 /** Log queries match the two messages below, so they keep their wording. This field says it more plainly. */
 const SUMMARY = 'invalid request rejected';

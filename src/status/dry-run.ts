@@ -66,7 +66,7 @@ function appendAdvice(message: string): string {
   const { name = 'etcd-guard', namespace = 'etcd-guard' } = SERVICE_URL_PATTERN.exec(message)?.groups ?? {};
   const messageWithPeriod = message.replace(/\.?$/, '.');
   if (/x509|certificate/.test(message)) {
-    return `${messageWithPeriod} Its certificate is not trusted: docs/certificates.md#trouble-with-certificates tells what to do.`;
+    return `${messageWithPeriod} Its certificate is not trusted: docs/operate/certificates.md#trouble-with-certificates tells what to do.`;
   }
   const commands = [
     `kubectl -n ${namespace} get pods`,

@@ -23,7 +23,7 @@ export async function syncRoleLabels(
   context: WriteContext,
 ): Promise<void> {
   // Remove all labels if the guard is suspended. Otherwise the admission policy that reads them
-  // (docs/guard-down.md#fallback-policy) would still protect the leader.
+  // (docs/operate/guard-down.md#fallback-policy) would still protect the leader.
   const view = cluster.guard.suspended === true ? null : observedView;
   if (view !== null && (view.memberListState !== 'agreed' || view.leader.kind !== 'confirmed')) return;
   const changes = (snapshot?.livePods ?? [])

@@ -1,6 +1,6 @@
 import { getErrorCode } from './error.ts';
 
-export const REJECTED_CERTIFICATES_LINK = 'docs/certificates.md#rejected-certificates';
+export const REJECTED_CERTIFICATES_LINK = 'docs/operate/certificates.md#rejected-certificates';
 
 /**
  * Why OpenSSL or Node rejects a server's certificate: Node's error codes, each with OpenSSL's text. The text identifies
@@ -55,7 +55,7 @@ export function parseCertificateProblem(text: string): CertificateProblem | null
   return kind === undefined ? null : { kind, text };
 }
 
-/** docs/certificates.md has a row for each. */
+/** docs/operate/certificates.md has a row for each. */
 export const CERTIFICATE_PHRASES: Readonly<Record<CertificateProblem['kind'], string>> = {
   UnknownCa: 'is not signed by a trusted CA',
   SelfSigned: 'is self-signed, or has the same subject as its CA',

@@ -48,7 +48,8 @@ describe('a command that reaches beyond its etcd cluster, or deletes data, is an
   });
 
   const pages = listFiles(
-    'docs/{refused,operating,overrides,remove-etcd,deletion-protection,guard-down}.md',
+    'docs/operate/{refused,operating,overrides,remove-etcd,guard-down}.md',
+    'docs/protect/deletion-protection.md',
     'docs/runbooks/*.md',
   );
   test.each(pages)('in the same section of %s', (page) => {

@@ -120,7 +120,7 @@ describe('the message of a verdict', () => {
         "etcd-0 can't be deleted: etcd-1 has no pod that EtcdGuard default/etcd selects.",
         'Without etcd-0, etcd cluster default/etcd would keep 1 healthy voter and needs 2.',
         "Next: unless a pod is about to be created, check the EtcdGuard's selector and the pods' labels, or undo a scale-down.",
-        'Only if it is permanently lost, remove it from etcd: see docs/members.md#a-member-will-never-come-back.',
+        'Only if it is permanently lost, remove it from etcd: see docs/repair/members.md#a-member-will-never-come-back.',
         ...ELSEWHERE,
         '[member 8211f1d0f64f3269, term 7; 2/3 voters healthy, quorum 2]',
       ].join('\n'),

@@ -14,7 +14,7 @@ import { buildCluster } from './described-cluster.ts';
 import { parse } from './dsl.ts';
 
 const SPEC = guardSpec.parse({ selector: { matchLabels: { app: 'etcd' } } });
-const LINK = ['replace it: see docs/members.md'];
+const LINK = ['replace it: see docs/repair/members.md'];
 
 const TLS = {
   ETCD_LISTEN_CLIENT_URLS: 'https://0.0.0.0:2379',
@@ -176,7 +176,7 @@ describe('the command that replaces a member', () => {
     ['a member whose state is a flag', { container: { command: ['etcd', '--initial-cluster-state=new'] } }],
   ])('is printed for %s, with where it runs and how to install it', (_, setup) => {
     expect(adviseReplacing(setup)).toEqual([
-      expect.stringMatching(/^replace it: run .*your own machine.*docs\/command-line\.md#install/),
+      expect.stringMatching(/^replace it: run .*your own machine.*docs\/reference\/command-line\.md#install/),
       COMMAND,
     ]);
   });
@@ -201,11 +201,14 @@ describe('the command that replaces a member', () => {
   });
 });
 
-test.each([['docs/members.md', REPLACEMENT_ANCHORS]])('%s has each section that messages name', (path, named) => {
-  const page = readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
-  const anchors = page
-    .match(/(?<=^##+ ).+/gm)
-    ?.map((title) => title.toLowerCase().replaceAll("'", '').replaceAll(' ', '-'));
-  const kept = page.match(/(?<=<a id=")[^"]+/g);
-  expect([anchors, kept].flat()).toEqual(expect.arrayContaining([...named]));
-});
+test.each([['docs/repair/members.md', REPLACEMENT_ANCHORS]])(
+  '%s has each section that messages name',
+  (path, named) => {
+    const page = readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
+    const anchors = page
+      .match(/(?<=^##+ ).+/gm)
+      ?.map((title) => title.toLowerCase().replaceAll("'", '').replaceAll(' ', '-'));
+    const kept = page.match(/(?<=<a id=")[^"]+/g);
+    expect([anchors, kept].flat()).toEqual(expect.arrayContaining([...named]));
+  },
+);

@@ -18,7 +18,7 @@ const SEEN = { quorumSeenTime: NOW };
 const LUA_KEY = 'resource.customizations.health.etcd-guard.io_EtcdGuard';
 
 const section =
-  readPage('docs/gitops.md')
+  readPage('docs/install/gitops.md')
     .split(/^## /m)
     .find((text) => text.startsWith('Health checks')) ?? '';
 const fluxCheck = z.object({ apiVersion: z.literal(API_VERSION), kind: z.literal('EtcdGuard'), current: z.string() });

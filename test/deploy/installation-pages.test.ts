@@ -26,7 +26,7 @@ describe('the off switch', () => {
     );
   });
 
-  test.each(['docs/refused.md', 'deploy/webhook/60-webhook.yaml'])('is the same in %s', (page) => {
+  test.each(['docs/operate/refused.md', 'deploy/webhook/60-webhook.yaml'])('is the same in %s', (page) => {
     expect(readPage(page)).toContain(readOffSwitch());
   });
 
@@ -43,11 +43,11 @@ describe('the off switch', () => {
 
 describe('the end of deletion protection', () => {
   test.each([
-    ['docs/uninstall.md', 'uninstall'],
+    ['docs/install/uninstall.md', 'uninstall'],
     ['docs/dev/releasing.md', 'uninstall'],
-    ['docs/upgrading.md', 'helm-rollback'],
-    ['docs/audit-mode.md', 'audit'],
-    ['docs/audit-mode.md', 'kustomize-audit'],
+    ['docs/install/upgrading.md', 'helm-rollback'],
+    ['docs/install/audit-mode.md', 'audit'],
+    ['docs/install/audit-mode.md', 'kustomize-audit'],
   ])('in %s, the block %s follows a link to the steps that stop pending deletions', (page, name) => {
     const [before = ''] = readPage(page).split(`\`\`\`sh ${name}\n`);
     expect(before.split(/^#+ /m).at(-1)).toContain('overrides.md#stop-pending-deletions)');
@@ -74,10 +74,10 @@ test("each command that installs the chart sets the README's values", () => {
 test("only the pages that build from a checkout run Helm on the checkout's chart", () => {
   const pages = PAGES.filter((page) => /helm .* deploy\/chart/.test(readPage(page)));
   expect(pages.toSorted()).toEqual([
+    'docs/install/installation.md',
     'docs/install/platforms.md',
-    'docs/installation.md',
-    'docs/metrics.md',
+    'docs/install/upgrading.md',
+    'docs/operate/metrics.md',
     'docs/tutorial.md',
-    'docs/upgrading.md',
   ]);
 });

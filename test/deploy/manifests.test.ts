@@ -517,7 +517,7 @@ describe('the operating guide', () => {
           }),
         ),
       );
-    const [, section = ''] = /## Permissions\n([\s\S]+?)\n## /.exec(readText('docs/security.md')) ?? [];
+    const [, section = ''] = /## Permissions\n([\s\S]+?)\n## /.exec(readText('docs/operate/security.md')) ?? [];
     const rows = [...section.matchAll(/^(\| [\w-]+ \| `.+?` \|) ([\w, ]+) \| (.+) \|$/gm)];
     const documented = rows.flatMap(([, what, verbs = '']) => verbs.split(', ').map((verb) => `${what} ${verb} |`));
     expect(documented.toSorted()).toEqual(granted.toSorted());

@@ -3,14 +3,19 @@ import { expect, test } from 'vitest';
 import { listPageBlocks } from '../harness/docs/blocks.ts';
 import { readPage } from '../harness/docs/pages.ts';
 
-const REPAIR_PAGES = ['docs/repair.md', 'docs/lost-quorum.md', 'docs/members.md', 'docs/alarms-and-credentials.md'];
+const REPAIR_PAGES = [
+  'docs/repair/README.md',
+  'docs/repair/lost-quorum.md',
+  'docs/repair/members.md',
+  'docs/repair/alarms-and-credentials.md',
+];
 const BLOCKS = REPAIR_PAGES.flatMap(listPageBlocks)
   .filter(({ language }) => language !== 'text')
   .map(({ name, text }) => ({ name, commands: text.trimEnd() }));
 
 test('each section that changes the StatefulSet links to what to change in the chart', () => {
   const changesStatefulSet = /kubectl (patch|scale|set env) statefulset|#resume-rolling-updates\)[,.]/;
-  const sections = [...REPAIR_PAGES, 'docs/restore.md', 'docs/operating.md', 'deploy/etcd/README.md']
+  const sections = [...REPAIR_PAGES, 'docs/reference/restore.md', 'docs/operate/operating.md', 'deploy/etcd/README.md']
     .flatMap((page) => readPage(page).split(/^#+ /m))
     .filter((section) => changesStatefulSet.test(section));
   expect(sections).not.toEqual([]);
@@ -26,7 +31,7 @@ test.each([
   'EtcdGuardDenialsStorm',
 ])('the runbook %s leads from a lost node to the start of the repairs', (alert) => {
   const entries = readPage(`docs/runbooks/${alert}.md`).split(/^(?: *- |\| )|\n\n/m);
-  expect(entries.filter((entry) => /\bnodes?\b/i.test(entry)).join('')).toContain('(../repair.md)');
+  expect(entries.filter((entry) => /\bnodes?\b/i.test(entry)).join('')).toContain('(../repair/README.md)');
 });
 
 test('the blocks are plain commands, and override the protection of a PVC only once its volume is retained', () => {

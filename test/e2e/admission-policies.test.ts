@@ -132,7 +132,7 @@ describe('while etcd-guard is not running', () => {
     await api.kubectl('annotate', 'pod', 'etcd-0', 'etcd-guard.io/break-glass-');
     await waitForExitCode(1);
 
-    // As docs/guard-down.md says for a guard that is down.
+    // As docs/operate/guard-down.md says for a guard that is down.
     await api.kubectl('delete', 'validatingadmissionpolicybinding', FLOOR);
     await waitForExitCode(0);
   });

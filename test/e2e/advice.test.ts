@@ -15,7 +15,7 @@ import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 
 const COMMANDS = listRunbooks().flatMap((file) => listRunbookCommands(file).map((line) => [file, line] as const));
-const REFUSED_PAGE = readPage('docs/refused.md');
+const REFUSED_PAGE = readPage('docs/operate/refused.md');
 /** The read-only commands of that page. */
 const LOOKS = new Set(REFUSED_PAGE.match(/(?<=`)kubectl (get|describe|logs|exec [^`]+ status) [^`]+/g));
 COMMANDS.push(...Array.from(LOOKS, (line) => ['refused.md', line] as const));

@@ -157,7 +157,7 @@ async function enableAuthentication(release: TemplatedEtcd): Promise<void> {
 
 /** Runs the numbered steps of the section that the message links to. */
 async function followAdvice({ namespace }: TemplatedEtcd, message: string): Promise<void> {
-  const [, page = '', anchor = ''] = /(docs\/[\w-]+\.md)#([\w-]+)/.exec(message) ?? [];
+  const [, page = '', anchor = ''] = /(docs\/[\w/-]+\.md)#([\w-]+)/.exec(message) ?? [];
   const sections = (await readFile(join(ROOT, page), 'utf8')).split(/^#+ /m);
   const section = sections.find((text) => text.toLowerCase().startsWith(`${anchor.replaceAll('-', ' ')}\n`)) ?? '';
   const commands = Array.from(section.matchAll(/ ```sh [\w-]+\n(.*?)```/gs), ([, block]) => block).join('');

@@ -228,7 +228,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
 
   testOnce('is replaced when the Secret and all replicas are gone, and the old CA is no longer trusted', async () => {
     const before = await readStored();
-    // What docs/certificates.md says to do about a key that has leaked.
+    // What docs/operate/certificates.md says to do about a key that has leaked.
     await api.admin.delete(CONFIGURATION);
     await Promise.all(replicas.map((replica) => replica.stop()));
     await api.admin.delete(SECRET);

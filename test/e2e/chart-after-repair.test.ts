@@ -144,14 +144,14 @@ const POLICY_CHANGE = {
 const REPAIRS: readonly Repair[] = [
   {
     title: '"Replace a member by hand"',
-    run: (release) => release.follow('docs/members.md:prepare', 'docs/members.md:resume'),
+    run: (release) => release.follow('docs/repair/members.md:prepare', 'docs/repair/members.md:resume'),
     repaired: { stateVariable: 'existing' },
     withHelm3: revertsTo({ stateVariable: 'new' }),
     withHelm4: failsWith(/conflict with "kubectl-set".*ETCD_INITIAL_CLUSTER_STATE/),
   },
   {
     title: '"Pods are missing"',
-    run: (release) => release.follow('docs/lost-quorum.md:parallel', 'docs/lost-quorum.md:recreate'),
+    run: (release) => release.follow('docs/repair/lost-quorum.md:parallel', 'docs/repair/lost-quorum.md:recreate'),
     ...POLICY_CHANGE,
   },
   {
@@ -162,7 +162,7 @@ const REPAIRS: readonly Repair[] = [
   {
     title: '"No spare node"',
     installed: { whenScaled: 'Delete' },
-    run: (release) => release.follow('docs/lost-quorum.md:shrink'),
+    run: (release) => release.follow('docs/repair/lost-quorum.md:shrink'),
     repaired: { replicas: 1, whenScaled: 'Retain' },
     withHelm3: revertsTo({ replicas: 3, whenScaled: 'Delete' }),
     withHelm4: failsWith(/conflict.*\.spec\.replicas/s),
@@ -170,7 +170,7 @@ const REPAIRS: readonly Repair[] = [
   {
     title: '"Grow back"',
     installed: { replicas: 1 },
-    run: (release) => release.follow('docs/lost-quorum.md:grow', 'docs/members.md:resume'),
+    run: (release) => release.follow('docs/repair/lost-quorum.md:grow', 'docs/repair/members.md:resume'),
     repaired: { replicas: 3, stateVariable: 'existing' },
     withHelm3: revertsTo({ replicas: 1, stateVariable: 'new' }),
     withHelm4: failsWith(/conflict.*ETCD_INITIAL_CLUSTER_STATE/s),
@@ -179,9 +179,9 @@ const REPAIRS: readonly Repair[] = [
     title: '"Grow back" with a flag, and OnDelete in the values',
     installed: { replicas: 1, stateVariable: '', stateFlag: 'new' },
     async run(release) {
-      await release.follow('docs/members.md:hold');
+      await release.follow('docs/repair/members.md:hold');
       await release.upgrade({ stateFlag: 'existing', strategy: 'OnDelete' });
-      await release.follow('docs/lost-quorum.md:scale', 'docs/members.md:resume');
+      await release.follow('docs/repair/lost-quorum.md:scale', 'docs/repair/members.md:resume');
       expect(await release.readValues()).toMatchObject({ stateFlag: 'existing', stateVariable: undefined });
     },
     repaired: { replicas: 3, strategy: 'RollingUpdate' },
@@ -191,9 +191,9 @@ const REPAIRS: readonly Repair[] = [
   {
     title: '"A member will never come back"',
     async run(release) {
-      await release.follow('docs/members.md:hold');
+      await release.follow('docs/repair/members.md:hold');
       await release.paste('kubectl set env statefulset/NAME -n NS -c CONTAINER ETCD_INITIAL_CLUSTER=fewer');
-      await release.follow('docs/members.md:resume');
+      await release.follow('docs/repair/members.md:resume');
     },
     repaired: { members: 'fewer' },
     withHelm3: revertsTo({ members: 'all' }),
@@ -262,8 +262,8 @@ describe.each(HELM_MAJORS)('with Helm %i', (major) => {
 
 test('Helm 4 changes a repaired field with --force-conflicts, and needs that flag only once', async () => {
   const release = await Release.install(4);
-  await release.follow('docs/members.md:prepare', 'docs/members.md:resume');
-  const [shown = ''] = /^Apply failed with .+/m.exec(readPage('docs/repair.md')) ?? ['no error on the page'];
+  await release.follow('docs/repair/members.md:prepare', 'docs/repair/members.md:resume');
+  const [shown = ''] = /^Apply failed with .+/m.exec(readPage('docs/repair/README.md')) ?? ['no error on the page'];
   await release.upgrade({ stateVariable: 'existing' });
   await expect(release.upgrade({ stateVariable: 'new' })).rejects.toThrow(shown);
   await release.upgrade({}, '--force-conflicts');
@@ -272,9 +272,9 @@ test('Helm 4 changes a repaired field with --force-conflicts, and needs that fla
 });
 
 test.each([
-  ['"Replace a member by hand"', readBlock('docs/members.md:prepare')],
-  ['"Grow back"', readBlock('docs/lost-quorum.md:grow')],
-  ['"Add a member"', readBlock('docs/members.md:join', { MEMBERS: 'more', COUNT: '4' })],
+  ['"Replace a member by hand"', readBlock('docs/repair/members.md:prepare')],
+  ['"Grow back"', readBlock('docs/repair/lost-quorum.md:grow')],
+  ['"Add a member"', readBlock('docs/repair/members.md:join', { MEMBERS: 'more', COUNT: '4' })],
 ])('the commands of %s give a sidecar no variable of etcd', async (_, commands) => {
   const release = await Release.install(4);
   await release.paste(commands);
@@ -290,7 +290,11 @@ test('replacing the StatefulSet keeps its pod and creates the others, also if th
   await expect.poll(listPods, { timeout: 30_000 }).toHaveLength(1);
   const first = await listPods();
 
-  await release.follow('docs/lost-quorum.md:parallel', 'docs/lost-quorum.md:recreate', 'docs/lost-quorum.md:recreate');
+  await release.follow(
+    'docs/repair/lost-quorum.md:parallel',
+    'docs/repair/lost-quorum.md:recreate',
+    'docs/repair/lost-quorum.md:recreate',
+  );
   await expect.poll(listPods, { timeout: 30_000 }).toHaveLength(3);
   expect((await listPods())?.slice(0, 1)).toEqual(first);
   await release.upgrade({ policy: 'Parallel', image: 'etcd:2' });

@@ -26,7 +26,7 @@ describe('an API server that presents a client certificate', () => {
   let guard: GuardProcess;
   let caFile: string;
 
-  /** As docs/security.md says: an AdmissionConfiguration, and in it a kubeconfig with a user for each webhook. */
+  /** As docs/operate/security.md says: an AdmissionConfiguration, and in it a kubeconfig with a user for each webhook. */
   beforeAll(async () => {
     directory = await createTemporaryDirectory('client-certificate');
     authority = await CertificateAuthority.create('callers of webhooks');

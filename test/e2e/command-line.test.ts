@@ -596,7 +596,7 @@ describe('the command line against a cluster', () => {
       const through = await runEtcdGuard(['check', leader.name, '--via=webhook'], reader);
       expect(through).toMatchObject({ exitCode: 3, stdout: '' });
       expect(through.stderr).toMatch(
-        /^etcd-guard: missing permission "delete" on "pods" in namespace shop: .* docs\/command-line\.md lists/,
+        /^etcd-guard: missing permission "delete" on "pods" in namespace shop: .* docs\/reference\/command-line\.md lists/,
       );
     });
 
@@ -662,7 +662,7 @@ describe('the command line against a cluster', () => {
       const deletes = { apiGroups: [''], resources: ['pods'], verbs: ['delete'] };
       const one = { KUBECONFIG: await createUserWith('deleter', ...READS, deletes) };
       const cause =
-        'Secret shop/etcd-auth (spec.members.auth) can\'t be read: no permission "get" on it (docs/etcdguard.md#members has the Role for etcd-guard)';
+        'Secret shop/etcd-auth (spec.members.auth) can\'t be read: no permission "get" on it (docs/reference/etcdguard.md#members has the Role for etcd-guard)';
       const check = await runEtcdGuard(['check', leader.name, '-o', 'json'], one);
       // The webhook lacks the same read permission here, so it gives the same answer.
       expect(check.exitCode).toBe(3);
@@ -801,7 +801,7 @@ describe('the command line against a cluster', () => {
       const result = await runEtcdGuard(['handoff', '-y'], { KUBECONFIG: file });
       expect(result).toMatchObject({ exitCode: 1, stdout: '' });
       expect(result.stderr).toMatch(
-        /^etcd-guard: leadership was not moved: .*etcdguards\/status.*docs\/command-line\.md/,
+        /^etcd-guard: leadership was not moved: .*etcdguards\/status.*docs\/reference\/command-line\.md/,
       );
       expect((await etcd.waitForLeader()).id).toBe(leader.id);
     });

@@ -137,7 +137,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       expect(metadata?.deletionTimestamp).toBeUndefined();
       const shell = await RunbookShell.open(api, guarded.etcd, inject('program'));
       onTestFinished(() => shell.close());
-      const again = readBlock('docs/refused.md:taint-again', { NODE: getNode(first.name), KEY: 'retired' });
+      const again = readBlock('docs/operate/refused.md:taint-again', { NODE: getNode(first.name), KEY: 'retired' });
       expect(await shell.run(again, '')).toMatchObject({ exitCode: 0 });
       await guarded.waitUntilGone(first.name);
       await taint(first.name, 'retired-');

@@ -296,7 +296,9 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     const setup = { ...breakGlass('x', '2020-01-01T00:00:00Z'), labels: {} };
     const etcd = await createEtcd(setup);
     await expectRefused(etcd);
-    expect(await tryDelete(etcd.claim)).toMatch(/is stopped or has no leader.* docs\/lost-quorum\.md .*lose its data/);
+    expect(await tryDelete(etcd.claim)).toMatch(
+      /is stopped or has no leader.* docs\/repair\/lost-quorum\.md .*lose its data/,
+    );
     await api.admin.patch(`${etcd.guard}/status`, { status: LEADS });
     await expect.poll(() => tryDelete(etcd.claim), POLL).toContain('namespace lacks the label');
     await paste(await tryDelete(etcd.claim), 'kubectl annotate');
@@ -437,7 +439,7 @@ describe('while the API server does not know the kind EtcdGuard', { timeout: 180
     }
     for (const path of [unlabelled.namespace, unlabelled.claim]) expect(await tryDryRun(path)).toBe('allowed');
 
-    await paste(readBlock('docs/deletion-protection.md:remove-policy-copy'), 'kubectl delete');
+    await paste(readBlock('docs/protect/deletion-protection.md:remove-policy-copy'), 'kubectl delete');
     await expect.poll(() => tryDryRun(labelled.namespace), POLL).toBe('allowed');
   });
 });

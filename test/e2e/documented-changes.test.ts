@@ -21,31 +21,31 @@ type Row = readonly [title: string, commands: string, changes: Settings];
 
 const MINUTES_MS = 300_000;
 
-const REMOVE_WEBHOOKS = readBlock('docs/guard-down.md:switch-off');
-const REPLACE_CA = readBlock('docs/certificates.md:replace-ca');
-const HELM_REAPPLY = readInlineCode('docs/certificates.md', 'helm upgrade etcd-guard ');
-const INIT = readBlock('docs/protect-your-etcd.md:apply');
+const REMOVE_WEBHOOKS = readBlock('docs/operate/guard-down.md:switch-off');
+const REPLACE_CA = readBlock('docs/operate/certificates.md:replace-ca');
+const HELM_REAPPLY = readInlineCode('docs/operate/certificates.md', 'helm upgrade etcd-guard ');
+const INIT = readBlock('docs/protect/protect-your-etcd.md:apply');
 
 const GUARD_ROWS: readonly Row[] = [
-  ['suspending', readBlock('docs/overrides.md:suspend'), { 'spec.suspend': true }],
-  ['resuming', readBlock('docs/overrides.md:resume'), { 'spec.suspend': false }],
+  ['suspending', readBlock('docs/operate/overrides.md:suspend'), { 'spec.suspend': true }],
+  ['resuming', readBlock('docs/operate/overrides.md:resume'), { 'spec.suspend': false }],
   [
     'turning deletion protection off',
-    readBlock('docs/remove-etcd.md:turn-off-protection'),
+    readBlock('docs/operate/remove-etcd.md:turn-off-protection'),
     { 'spec.policy.deletionProtection': false },
   ],
   [
     'turning deletion protection on',
-    readBlock('docs/deletion-protection.md:turn-on'),
+    readBlock('docs/protect/deletion-protection.md:turn-on'),
     { 'spec.policy.deletionProtection': true },
   ],
-  ['removing the report of a trial', readBlock('docs/audit-mode.md:remove-report'), {}],
+  ['removing the report of a trial', readBlock('docs/install/audit-mode.md:remove-report'), {}],
 ];
 
 const ADD_PASSWORD = [
-  readBlock('docs/etcdguard.md:store-password'),
-  readBlock('docs/etcdguard.md:grant-password'),
-  readBlock('docs/etcdguard.md:name-password'),
+  readBlock('docs/reference/etcdguard.md:store-password'),
+  readBlock('docs/reference/etcdguard.md:grant-password'),
+  readBlock('docs/reference/etcdguard.md:name-password'),
 ].join('');
 const ADDED_PASSWORD: Settings = {
   'spec.members.auth.secretName': 'etcd-guard-auth',
@@ -72,12 +72,12 @@ function listModeRows(mode: Mode, commands: Readonly<Record<Mode, string>>): rea
 }
 
 const HELM_SWITCHES = {
-  audit: readBlock('docs/audit-mode.md:audit'),
-  enforce: readBlock('docs/audit-mode.md:enforce'),
+  audit: readBlock('docs/install/audit-mode.md:audit'),
+  enforce: readBlock('docs/install/audit-mode.md:enforce'),
 };
 const HELM_UPGRADE: Row = [
   'upgrading',
-  readBlock('docs/upgrading.md:helm-upgrade'),
+  readBlock('docs/install/upgrading.md:helm-upgrade'),
   { image: `${REGISTRY}/etcd-guard:${NEW_TAG}` },
 ];
 
@@ -86,23 +86,23 @@ function listHelmRows(mode: Mode): readonly Row[] {
     HELM_UPGRADE,
     [
       'rolling back',
-      readBlock('docs/upgrading.md:helm-rollback', { REVISION: '1' }),
+      readBlock('docs/install/upgrading.md:helm-rollback', { REVISION: '1' }),
       { image: `${REGISTRY}/etcd-guard:${packageJson.version}` },
     ],
     ...listModeRows(mode, HELM_SWITCHES),
     ['setting a CPU limit', readBlock('docs/install/platforms.md:cpu-limit'), { 'resources.limits.cpu': '1' }],
     [
       'setting a value',
-      readBlock('docs/installation.md:set-value', { KEY: 'resources.limits.memory', VALUE: '768Mi' }),
+      readBlock('docs/install/installation.md:set-value', { KEY: 'resources.limits.memory', VALUE: '768Mi' }),
       { 'resources.limits.memory': '768Mi' },
     ],
-    ['turning monitoring on', readBlock('docs/metrics.md:monitoring'), {}],
-    ['switching off and on', REMOVE_WEBHOOKS + readBlock('docs/guard-down.md:switch-on'), {}],
-    ['rotating the CA', readBlock('docs/certificates.md:rotate-ca'), {}],
+    ['turning monitoring on', readBlock('docs/operate/metrics.md:monitoring'), {}],
+    ['switching off and on', REMOVE_WEBHOOKS + readBlock('docs/operate/guard-down.md:switch-on'), {}],
+    ['rotating the CA', readBlock('docs/operate/certificates.md:rotate-ca'), {}],
     ['replacing the CA immediately', REPLACE_CA.replaceAll(/kubectl apply -k DIRECTORY( --\S+)?/g, HELM_REAPPLY), {}],
     [
       'enabling locks',
-      readBlock('docs/locks.md:enable'),
+      readBlock('docs/protect/locks.md:enable'),
       {
         'args.--exclusive-locks': true,
         'failurePolicy.locks.etcd-guard.io': mode === 'audit' ? 'Ignore' : 'Fail',
@@ -115,7 +115,7 @@ function listHelmRows(mode: Mode): readonly Row[] {
 
 /** Returns the command that saves the page's example values, edited as its comments say. */
 function saveValues(mode: Mode): string {
-  const values = readBlock('docs/upgrading.md:values', { TAG: packageJson.version })
+  const values = readBlock('docs/install/upgrading.md:values', { TAG: packageJson.version })
     .replace('secrets: false', 'secrets: true')
     .replace('mode: enforce', `mode: ${mode}`);
   return `cat >etcd-guard-values.yaml <<END\n${values}END\n`;
@@ -123,12 +123,14 @@ function saveValues(mode: Mode): string {
 
 function listKustomizeRows(mode: Mode): readonly Row[] {
   const audit =
-    readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' }) +
-    readBlock('docs/audit-mode.md:delete-policy');
-  const enforce = readBlock('docs/audit-mode.md:kustomize-enforce', { DIRECTORY: 'local' });
+    readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' }) +
+    readBlock('docs/install/audit-mode.md:delete-policy');
+  const enforce = readBlock('docs/install/audit-mode.md:kustomize-enforce', { DIRECTORY: 'local' });
   // The preview exits with 1 if it shows any change.
   const moveToHelm =
-    saveValues(mode) + readBlock('docs/upgrading.md:preview-move') + readBlock('docs/upgrading.md:move-to-helm');
+    saveValues(mode) +
+    readBlock('docs/install/upgrading.md:preview-move') +
+    readBlock('docs/install/upgrading.md:move-to-helm');
   return [
     ...listModeRows(mode, { audit, enforce }),
     ['switching off and on', `${REMOVE_WEBHOOKS}kubectl apply -k DIRECTORY`, {}],
@@ -194,11 +196,11 @@ describe.each<StartingPoint>([
   test('a certificate of your own, and then a new CA, keep all other settings', async () => {
     const { admin } = installation.cluster.api;
     const before = await readSettings(admin);
-    await installation.paste(readBlock('docs/certificates.md:own-certificate'));
+    await installation.paste(readBlock('docs/operate/certificates.md:own-certificate'));
     await expectCaBundle('certificates/ca.crt');
     await installation.paste('scripts/webhook-certs.sh --secret etcd-guard-serving renewed');
-    await installation.paste(readBlock('docs/certificates.md:ca-bundle', { FILE: 'renewed/ca.crt' }));
-    await installation.paste(readBlock('docs/guard-down.md:switch-on'));
+    await installation.paste(readBlock('docs/operate/certificates.md:ca-bundle', { FILE: 'renewed/ca.crt' }));
+    await installation.paste(readBlock('docs/operate/guard-down.md:switch-on'));
     await expectCaBundle('renewed/ca.crt');
     expect(Object.keys(listChanges(before, await readSettings(admin)))).toEqual(['args.--tls-cert', 'args.--tls-key']);
   });
@@ -208,7 +210,7 @@ describe('after a mistake', { timeout: MINUTES_MS }, () => {
   useInstallation({ installer: 'kustomize', mode: 'enforce', helm: 4 });
 
   test('in the chart values, the preview of the move to Helm shows what would be lost', async () => {
-    const preview = readBlock('docs/upgrading.md:preview-move');
+    const preview = readBlock('docs/install/upgrading.md:preview-move');
     const output = await installation.paste(`touch etcd-guard-values.yaml\n${preview.trim()} || true`);
     const removed = output.match(/^- .*/gm)?.join('\n');
     for (const text of [REGISTRY, 'imagePullSecrets', '--auto-protect', 'failurePolicy: Fail']) {
@@ -217,7 +219,7 @@ describe('after a mistake', { timeout: MINUTES_MS }, () => {
   });
 
   test('in the directory, the move to Helm changes nothing', async () => {
-    const move = readBlock('docs/upgrading.md:move-to-helm', { DIRECTORY: 'deploy' });
+    const move = readBlock('docs/install/upgrading.md:move-to-helm', { DIRECTORY: 'deploy' });
     await expectChanges(`${move.trim()} || true`, {});
   });
 
@@ -225,7 +227,9 @@ describe('after a mistake', { timeout: MINUTES_MS }, () => {
     const { api } = installation.cluster;
     await installation.paste('kubectl delete secret root\nkubectl set env statefulset/etcd ETCD_ROOT_PASSWORD-');
     const readDenials = () => installation.paste('kubectl get events --field-selector=reason=FailedDelete');
-    await expect.poll(readDenials, { timeout: 60_000, interval: 1_000 }).toContain('docs/etcdguard.md#add-a-password');
+    await expect
+      .poll(readDenials, { timeout: 60_000, interval: 1_000 })
+      .toContain('docs/reference/etcdguard.md#add-a-password');
     await expectChanges(ADD_PASSWORD, ADDED_PASSWORD);
     expect(await api.kubectl('rollout', 'status', 'statefulset/etcd', '--timeout=200s')).toMatchObject({ exitCode: 0 });
   });

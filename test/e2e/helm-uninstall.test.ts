@@ -93,7 +93,7 @@ test('an uninstall that etcd-guard stopped halfway shows in REASON, and the docu
   expect(await listReleased()).toBe('statefulset.apps/db');
   await expect.poll(() => run('kubectl get etcdguards'), POLL).toContain('ServiceMissing');
 
-  await run(readBlock('docs/remove-etcd.md:helm-rollback', NAMES));
+  await run(readBlock('docs/operate/remove-etcd.md:helm-rollback', NAMES));
   expect(await listReleased()).toBe('service/db\nstatefulset.apps/db');
   expect(await run('helm status db')).toContain('STATUS: deployed');
   await expect.poll(readStatus, POLL).not.toMatchObject({ reason: 'ServiceMissing' });
@@ -105,22 +105,22 @@ test('the rollback for Flux undoes a stopped uninstall although helm-controller 
   expect((await paste('helm uninstall db')).stderr).toContain('failed to delete release');
 
   const isHelm3 = (await run('helm version --short')).startsWith('v3.');
-  const commands = readBlock('docs/gitops.md:roll-back-release', NAMES);
+  const commands = readBlock('docs/install/gitops.md:roll-back-release', NAMES);
   await run(isHelm3 ? commands.replace(' --server-side=true --force-conflicts', '') : commands);
   expect(await listReleased()).toBe('service/db\nstatefulset.apps/db');
   expect(await run('helm status db')).toContain('STATUS: deployed');
 });
 
 test('the documented uninstall leaves nothing', async () => {
-  await run(readBlock('docs/remove-etcd.md:helm-uninstall', NAMES));
+  await run(readBlock('docs/operate/remove-etcd.md:helm-uninstall', NAMES));
   expect(await listReleased()).toBe('');
   await expect.poll(listPodUids, POLL).toEqual([]);
-  await run(readBlock('docs/remove-etcd.md:delete-guard', NAMES));
+  await run(readBlock('docs/operate/remove-etcd.md:delete-guard', NAMES));
   expect(await run('kubectl get etcdguards -o name')).toBe('');
 });
 
 test("an EtcdGuard in etcd's chart outlasts the uninstall once it has the annotation of the page", async () => {
-  const annotations = parse(readInlineCode('docs/remove-etcd.md', 'helm.sh/resource-policy'));
+  const annotations = parse(readInlineCode('docs/operate/remove-etcd.md', 'helm.sh/resource-policy'));
   const writeGuard = (metadata: object) => {
     const spec = { selector: { matchLabels: { app: 'db' } }, policy: { deletionProtection: true } };
     const guard = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', metadata, spec };
@@ -131,7 +131,7 @@ test("an EtcdGuard in etcd's chart outlasts the uninstall once it has the annota
   await writeGuard({ name: 'db', annotations });
   await run(`helm upgrade db ${chart.path}`);
 
-  await run(readBlock('docs/remove-etcd.md:helm-uninstall', NAMES));
+  await run(readBlock('docs/operate/remove-etcd.md:helm-uninstall', NAMES));
   expect(await run('helm list --uninstalling --deployed --failed --short')).toBe('');
   expect(await listReleased()).toBe('');
   expect(await run('kubectl get etcdguards -o name')).toBe('etcdguard.etcd-guard.io/db');

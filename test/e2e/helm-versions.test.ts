@@ -13,9 +13,9 @@ const MINUTES_MS = 400_000;
 const REGISTRY = 'registry.example.com';
 const [RELEASED_IMAGE, CURRENT_IMAGE] = ['released', packageJson.version].map((tag) => `${REGISTRY}/etcd-guard:${tag}`);
 /** A second replica would only make each rollout longer. */
-const INSTALL = `${readBlock('docs/installation.md:install', { REGISTRY }).trim()} --set replicaCount=1`;
-const UPGRADE = `tag=${packageJson.version}\n${readBlock('docs/upgrading.md:helm-upgrade').trim()}`;
-const ROLLBACK = readBlock('docs/upgrading.md:helm-rollback', { REVISION: '1' }).trim();
+const INSTALL = `${readBlock('docs/install/installation.md:install', { REGISTRY }).trim()} --set replicaCount=1`;
+const UPGRADE = `tag=${packageJson.version}\n${readBlock('docs/install/upgrading.md:helm-upgrade').trim()}`;
+const ROLLBACK = readBlock('docs/install/upgrading.md:helm-rollback', { REVISION: '1' }).trim();
 const LINUX = { 'kubernetes.io/os': 'linux' };
 const WEBHOOKS = 'validatingwebhookconfiguration/etcd-guard';
 /** The Helm that installs, and the Helm that makes the later changes. */
@@ -54,7 +54,7 @@ async function waitForProtection(): Promise<Readonly<Record<string, unknown>>> {
 
 async function expectUninstall(major: HelmMajor): Promise<void> {
   const paste = await openShell(major);
-  await paste(readBlock('docs/uninstall.md:uninstall'));
+  await paste(readBlock('docs/install/uninstall.md:uninstall'));
   await cluster.waitForProtection('none');
   const types =
     'namespaces,crds,clusterroles,clusterrolebindings,validatingwebhookconfigurations,validatingadmissionpolicies';
@@ -110,13 +110,13 @@ test.each(COMBINATIONS)(
     }
     await changeSelector();
     const release = { RELEASE: 'etcd-guard', NS: 'etcd-guard', REVISION: '1' };
-    await paste(readBlock('docs/gitops.md:roll-back-release', release));
-    expect(await paste(readInlineCode('docs/gitops.md', 'helm status', release))).toContain('STATUS: deployed');
+    await paste(readBlock('docs/install/gitops.md:roll-back-release', release));
+    expect(await paste(readInlineCode('docs/install/gitops.md', 'helm status', release))).toContain('STATUS: deployed');
     expect(await waitForProtection()).toEqual(installed);
 
     // The first Helm writes the last revision again, which decides how Helm 4 applies by default.
     await pasteEarlier(`${UPGRADE} ${flags}`);
-    await paste(readBlock('docs/certificates.md:own-certificate', { CHART: 'deploy/chart' }));
+    await paste(readBlock('docs/operate/certificates.md:own-certificate', { CHART: 'deploy/chart' }));
     await waitForProtection();
     const bundles = await paste(`kubectl get ${WEBHOOKS} -o jsonpath='{..caBundle}'`);
     const authorities = new Set(bundles.split(' ').map((bundle) => atob(bundle).trim()));

@@ -152,7 +152,7 @@ describe('an installation', () => {
     await cluster.waitForRollout();
   }
 
-  /** Runs commands of docs/upgrading.md in a checkout. Docker and kind only print their arguments. */
+  /** Runs commands of docs/install/upgrading.md in a checkout. Docker and kind only print their arguments. */
   async function paste(commands: string): Promise<string> {
     const tools = `docker() { echo "docker $*"; }; kind() { echo "kind $*"; }
       helm() { "$HELM" "$@"; }; kubectl() { "$KUBECTL" "$@"; }`;
@@ -168,9 +168,9 @@ describe('an installation', () => {
     return stdout;
   }
 
-  /** Builds the image as docs/upgrading.md says and gives it to the node. Returns its tag. */
+  /** Builds the image as docs/install/upgrading.md says and gives it to the node. Returns its tag. */
   async function buildImage(): Promise<string> {
-    const printed = await paste(readBlock('docs/upgrading.md:load-image'));
+    const printed = await paste(readBlock('docs/install/upgrading.md:load-image'));
     const [, tag = ''] = /^docker .* -t etcd-guard:(\S+)/m.exec(printed) ?? [];
     expect(printed).toContain(`kind load docker-image etcd-guard:${tag}`);
     // If the node already had this tag, it would keep running the earlier program.
@@ -215,13 +215,13 @@ describe('an installation', () => {
 
   /** Pastes the upgrade and the rollback by Helm, and checks the image after each. Returns what is lost. */
   async function upgradeAndRollBack(earlierTag: string): Promise<readonly string[]> {
-    const upgrade = readBlock('docs/upgrading.md:helm-upgrade');
+    const upgrade = readBlock('docs/install/upgrading.md:helm-upgrade');
     const [, revision = ''] = /^REVISION: (\d+)/m.exec(await runHelm('status', 'etcd-guard')) ?? [];
     const tag = await buildImage();
     return findFaults(async () => {
       expect(await paste(`tag=${tag}\n${upgrade}`)).not.toContain(SAME_IMAGE);
       expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
-      await paste(readBlock('docs/upgrading.md:helm-rollback', { REVISION: revision }));
+      await paste(readBlock('docs/install/upgrading.md:helm-rollback', { REVISION: revision }));
       expect(await listRunningImages()).toEqual([`etcd-guard:${earlierTag}`]);
     });
   }
@@ -283,7 +283,7 @@ describe('an installation', () => {
         'name',
       );
       expect(left.stdout).not.toContain('etcd-guard');
-      // As docs/upgrading.md says.
+      // As docs/install/upgrading.md says.
       const rest = ['get', 'secrets,leases', '-n=etcd-guard', '-o=name'];
       expect((await cluster.api.kubectl(...rest)).stdout.split('\n')).toEqual([
         'secret/etcd-guard-tls',
@@ -360,8 +360,8 @@ describe('an installation', () => {
       async () => {
         const tag = await buildImage();
         const values = { BASE: `deploy/${folder}`, DIRECTORY: 'local' };
-        await paste(`tag=${tag}\n${readBlock('docs/upgrading.md:write-kustomization', values)}`);
-        expect(await findFaults(() => paste(readBlock('docs/upgrading.md:apply', values)))).toEqual([]);
+        await paste(`tag=${tag}\n${readBlock('docs/install/upgrading.md:write-kustomization', values)}`);
+        expect(await findFaults(() => paste(readBlock('docs/install/upgrading.md:apply', values)))).toEqual([]);
         expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
       },
       MINUTES_MS,
@@ -393,7 +393,7 @@ describe('an installation', () => {
           REGISTRY: 'example.com',
         });
         expect(await checkout.paste(install)).toContain('protects no etcd');
-        await checkout.paste(readBlock('docs/installation.md:apply-guard', { NS: 'default' }));
+        await checkout.paste(readBlock('docs/install/installation.md:apply-guard', { NS: 'default' }));
         await etcd.isWatched();
         const guards = await cluster.api.kubectl('get', 'etcdguards', '-n', 'default', '-o', 'name');
         expect(guards.stdout).toBe('etcdguard.etcd-guard.io/etcd');

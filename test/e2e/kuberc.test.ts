@@ -62,7 +62,7 @@ async function paste(commands: string): Promise<string> {
 }
 
 const install = () => paste(`kubectl apply -k ${directory} --force-conflicts`);
-const readReplaceCa = () => readBlock('docs/certificates.md:replace-ca', { DIRECTORY: directory });
+const readReplaceCa = () => readBlock('docs/operate/certificates.md:replace-ca', { DIRECTORY: directory });
 const readReplicas = () => paste('kubectl get deployment etcd-guard -n etcd-guard -o jsonpath={.spec.replicas}');
 const exists = async (object: string) => (await paste(`kubectl get ${object} --ignore-not-found`)) !== '';
 
@@ -158,7 +158,7 @@ describe('pasted commands', () => {
     const template = { metadata: { labels }, spec: { containers: [{ name: 'etcd', image: 'none' }] } };
     const spec = { serviceName: 'kept', selector: { matchLabels: labels }, template };
     await api.apply({ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: 'kept' }, spec });
-    const block = readBlock('docs/remove-etcd.md:delete-data', { STATEFULSET: 'kept', NS: 'default' });
+    const block = readBlock('docs/operate/remove-etcd.md:delete-data', { STATEFULSET: 'kept', NS: 'default' });
     const commands = block.replace('PVC...', 'data-kept-0');
     await expect(paste(commands)).rejects.toMatchObject({ stdout: expect.not.stringContaining('data-kept-0') });
     expect(await paste(`{ ${commands.trim()}; } < <(yes)`)).toContain('data-kept-0');
@@ -169,7 +169,7 @@ describe('pasted commands', () => {
     await install();
     const spec = { selector: { matchLabels: { app: 'kept' } } };
     await api.apply({ apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', metadata: { name: 'kept' }, spec });
-    const commands = readBlock('docs/alarms-and-credentials.md:authority', {
+    const commands = readBlock('docs/repair/alarms-and-credentials.md:authority', {
       NAME: 'kept',
       NS: 'default',
       PODS: 'kept-0',
@@ -182,7 +182,7 @@ describe('pasted commands', () => {
     await paste(`kubectl apply -f deploy/webhook/components/exclusive-locks/crd.yaml
       kubectl wait --for=condition=Established crd/exclusivelocks.etcd-guard.io
       kubectl label namespace default etcd-guard.io/lock=enabled`);
-    const block = readBlock('docs/locks.md:remove-own-lock', { NAME: 'kept', NAMESPACE: 'default' });
+    const block = readBlock('docs/protect/locks.md:remove-own-lock', { NAME: 'kept', NAMESPACE: 'default' });
     await paste(`bash <<'END' || true\n${block}\nEND`);
     expect(await exists('namespaces -l etcd-guard.io/lock=enabled')).toBe(true);
   });
@@ -193,7 +193,7 @@ describe('pasted commands', () => {
     const spec = { selector: { matchLabels: { app: 'found' } } };
     await api.apply({ apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', metadata, spec });
     await paste('kubectl label namespace default etcd-guard.io/protect=auto');
-    const block = readBlock('docs/auto-protect.md:remove-guards');
+    const block = readBlock('docs/protect/auto-protect.md:remove-guards');
     await paste(`{ ${block.trim()}; } || true`);
     expect(await exists('namespaces -l etcd-guard.io/protect=auto')).toBe(true);
     await paste(`{ ${block.trim()}; } < <(yes)`);

@@ -210,16 +210,18 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     await cluster?.stop();
   });
 
-  test('behave exactly as the walkthrough in docs/locks.md shows', async () => {
+  test('behave exactly as the walkthrough in docs/protect/locks.md shows', async () => {
     const directory = await createTemporaryDirectory('locks-page');
-    await writeFile(join(directory.path, 'lock.yaml'), readBlock('docs/locks.md:lock'));
+    await writeFile(join(directory.path, 'lock.yaml'), readBlock('docs/protect/locks.md:lock'));
     const { api } = cluster;
     const env = {
       KUBECONFIG: api.kubeconfig,
       HOME: directory.path,
       PATH: `${api.binaries}${delimiter}${process.env['PATH'] ?? ''}`,
     };
-    const steps = parseConsoleSteps(readBlock('docs/locks.md:prepare') + readBlock('docs/locks.md:try-lock'));
+    const steps = parseConsoleSteps(
+      readBlock('docs/protect/locks.md:prepare') + readBlock('docs/protect/locks.md:try-lock'),
+    );
     expect(steps.length).toBeGreaterThan(5);
     for (const { command, output } of steps) {
       const options = {

@@ -32,11 +32,11 @@ async function tryDelete(api: KubeApiserver, ...object: readonly string[]) {
 const denied = (text: string) => ({ isAllowed: false, stderr: expect.stringContaining(text) });
 const reported = (text: string) => ({ isAllowed: true, stderr: expect.stringContaining(`${WOULD_DENY} ${text}`) });
 
-describe('the commands of docs/audit-mode.md for Helm', () => {
+describe('the commands of docs/install/audit-mode.md for Helm', () => {
   const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/shop/etcdguards/etcd';
-  const INSTALL = readBlock('docs/audit-mode.md:install', { CHART }).trim();
-  const TO_ENFORCING = readBlock('docs/audit-mode.md:enforce', { CHART });
-  const TO_AUDIT = readBlock('docs/audit-mode.md:audit', { CHART });
+  const INSTALL = readBlock('docs/install/audit-mode.md:install', { CHART }).trim();
+  const TO_ENFORCING = readBlock('docs/install/audit-mode.md:enforce', { CHART });
+  const TO_AUDIT = readBlock('docs/install/audit-mode.md:audit', { CHART });
 
   let upgraded: UpgradedCluster;
   let api: KubeApiserver;
@@ -128,7 +128,9 @@ describe('the commands of docs/audit-mode.md for Helm', () => {
   );
 });
 
-test('the commands of docs/audit-mode.md for kustomize switch to audit mode and back', async ({ onTestFinished }) => {
+test('the commands of docs/install/audit-mode.md for kustomize switch to audit mode and back', async ({
+  onTestFinished,
+}) => {
   const api = await startKubeApiserver();
   onTestFinished(() => api.stop());
   const checkout = await createTemporaryDirectory('checkout');
@@ -164,10 +166,10 @@ test('the commands of docs/audit-mode.md for kustomize switch to audit mode and 
   await paste('kubectl label namespace default etcd-guard.io/protect=enabled');
   await expect.poll(deleteLeader, POLL).toEqual(denied('leader-floor.etcd-guard.io'));
 
-  const commands = readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' });
+  const commands = readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' });
   // No controller runs the Deployment.
   await paste(commands.replace(/ && kubectl .* rollout status .*/, ''));
-  await paste(readBlock('docs/audit-mode.md:delete-policy'));
+  await paste(readBlock('docs/install/audit-mode.md:delete-policy'));
   await expect.poll(deleteLeader, POLL).toEqual(reported('(LeaderProtected): etcd-0 is labelled'));
   expect(await readArguments()).toBe('["serve","--mode=audit"]');
   const denying = (await readAdmission()).split('\n').filter((line) => /"(?:Fail|Deny)"/.test(line));

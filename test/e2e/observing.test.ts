@@ -12,7 +12,7 @@ import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/pr
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { until } from '../harness/processes/until.ts';
 
-const DOCS = readFileSync(join(ROOT, 'docs/observability.md'), 'utf8');
+const DOCS = readFileSync(join(ROOT, 'docs/reference/observability.md'), 'utf8');
 const [, POLICY = ''] = /```yaml\n([\s\S]+?)```/.exec(DOCS) ?? [];
 const QUERIES = [...DOCS.matchAll(/```\n(jq [\s\S]+?)```/g)].map(([, query = '']) => query);
 

@@ -13,7 +13,7 @@ const POLL = { timeout: 60_000, interval: 200 };
 const LEADER_DENIED = /denied the request: .*\blead/;
 /** Auto-protect labels the first namespace `auto`. The second is labelled `enabled`. */
 const [AUTO, ENABLED] = ['shop', 'bank'];
-const UPGRADE = readBlock('docs/upgrading.md:helm-upgrade');
+const UPGRADE = readBlock('docs/install/upgrading.md:helm-upgrade');
 const UPGRADE_AGAIN = listPageBlocks('CHANGELOG.md').find(({ name }) => name === 'upgrade-again')?.text ?? 'false';
 
 let upgraded: UpgradedCluster;

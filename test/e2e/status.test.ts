@@ -285,7 +285,7 @@ describe('problems that the count of healthy voters does not show, or that waiti
     const late = await etcd.remove(second.name);
     expect(late.stderr).toContain('has ended with exit code 137, after 7 restarts');
     // No StatefulSet would make its pod again, so the refusal has no command.
-    expect(late.stderr).toContain("can't rejoin, replace it: see docs/members.md");
+    expect(late.stderr).toContain("can't rejoin, replace it: see docs/repair/members.md");
     const steps = [
       ['remove', first.id],
       ['add', first.name, `--peer-urls=${first.peerUrl}`],

@@ -14,7 +14,7 @@ import { RELEASES } from '../harness/programs/releases.ts';
 const POLL = { timeout: 60_000, interval: 300 };
 const TIMEOUT_MS = 300_000;
 const VALUES = `--set mode=audit,autoProtect.enabled=true,${FAIL_FOR_ETCD},${DELETION_PROTECTION}`;
-const UPGRADE = readBlock('docs/upgrading.md:helm-upgrade');
+const UPGRADE = readBlock('docs/install/upgrading.md:helm-upgrade');
 const JOB = 'system:serviceaccount:shop:cleanup';
 const program = inject('program');
 
@@ -280,11 +280,11 @@ test(
       { kind: 'Pod', lastObject: 'etcd-0', count: 1, reason: 'LeaderProtected' },
     ];
     expect(await readReport('shop')).toMatchObject({ record: { wouldDeny } });
-    const events = await pasteKubectl(readBlock('docs/audit-mode.md:events'));
+    const events = await pasteKubectl(readBlock('docs/install/audit-mode.md:events'));
     const objects = Array.from(events.matchAll(/^shop .* WouldDeny +(\S+)/gm), ([, object = '']) => object);
     expect(objects.toSorted()).toEqual(['persistentvolumeclaim/data-etcd-1', 'pod/etcd-0', 'statefulset/etcd']);
 
-    await upgraded.changeVersion(readBlock('docs/audit-mode.md:enforce', { CHART }), program);
+    await upgraded.changeVersion(readBlock('docs/install/audit-mode.md:enforce', { CHART }), program);
     await expect.poll(() => readReport('shop'), POLL).toMatchObject({ state: 'Ended', record: { wouldDeny } });
     expect(await readReport('shop', '--via=webhook')).toEqual(await readReport('shop'));
     expect(await runStatus('-A')).toMatch(/^deny \(LeaderProtected\) +deletion +1 +\S+Z +pod\/etcd-0 +\S+$/m);
@@ -294,7 +294,7 @@ test(
       /^deny \(\w+\) +deletion +1 +\S+Z +persistentvolumeclaim\/data-etcd-1 +\S+$/m,
     );
 
-    await pasteKubectl(readBlock('docs/audit-mode.md:remove-report', { NAME: 'etcd', NS: 'shop' }));
+    await pasteKubectl(readBlock('docs/install/audit-mode.md:remove-report', { NAME: 'etcd', NS: 'shop' }));
     await rewriteStatus('shop');
     expect(await readReport('shop')).toBeUndefined();
   },
@@ -351,7 +351,7 @@ test(
   'the dry run before the switch reveals an unreachable webhook, which the record does not',
   async ({ onTestFinished }) => {
     await startTrial('blind', { chart: CHART, program });
-    const command = readBlock('docs/audit-mode.md:dry-run', { NS: 'blind' }).trim();
+    const command = readBlock('docs/install/audit-mode.md:dry-run', { NS: 'blind' }).trim();
     const dryRun = () => api.kubectl(...command.split(' ').slice(1));
     expect((await dryRun()).stderr).toContain('would deny this request (LeaderProtected)');
 

@@ -93,8 +93,8 @@ test("etcd's node can be drained after the documented steps for deleting a clust
   await until('the webhook is active', async () => (await tryDeletion()).exitCode !== 0);
   expect((await drain()).stderr).toContain('failed calling webhook');
 
-  await paste(readBlock('docs/remove-etcd.md:uninstall-guard'));
-  await paste(readInlineCode('docs/remove-etcd.md', 'kubectl delete pdb', { PDB: 'etcd', NS: 'shop' }));
+  await paste(readBlock('docs/operate/remove-etcd.md:uninstall-guard'));
+  await paste(readInlineCode('docs/operate/remove-etcd.md', 'kubectl delete pdb', { PDB: 'etcd', NS: 'shop' }));
   expect(await drain()).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('node/node-a drained') });
   expect((await api.kubectl('get', 'pdb', '--all-namespaces')).stdout).toBe('');
 });

@@ -77,7 +77,7 @@ describe('classifyError', () => {
     ],
     [
       'error',
-      "TLS: its certificate is for another name (IP: 127.0.0.1 is not in the cert's list:); see docs/certificates.md#rejected-certificates",
+      "TLS: its certificate is for another name (IP: 127.0.0.1 is not in the cert's list:); see docs/operate/certificates.md#rejected-certificates",
       'lost',
       `${NO_CONNECTION}Error [ERR_TLS_CERT_ALTNAME_INVALID]: Hostname/IP does not match certificate's altnames: IP: 127.0.0.1 is not in the cert's list: . Resolution note: `,
     ],
@@ -95,7 +95,7 @@ describe('classifyError', () => {
     ],
     [
       'error',
-      'TLS: its certificate is not signed by a trusted CA; see docs/certificates.md#rejected-certificates',
+      'TLS: its certificate is not signed by a trusted CA; see docs/operate/certificates.md#rejected-certificates',
       'lost',
       `${NO_CONNECTION}Error: unable to verify the first certificate; if the root CA is installed locally, try running Node.js with --use-system-ca. Resolution note: `,
     ],

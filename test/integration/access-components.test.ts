@@ -26,7 +26,7 @@ const GUARDS = guardFile({
 /** Writes down what it is asked, a line for each time. */
 const KUBECTL = '#!/bin/sh\necho "$*" >>"$KUBECTL_ASKED"\n';
 
-const BLOCKS = [readBlock('docs/security.md:client-ca'), readBlock('docs/security.md:metrics-secrets')];
+const BLOCKS = [readBlock('docs/operate/security.md:client-ca'), readBlock('docs/operate/security.md:metrics-secrets')];
 
 interface Answer {
   readonly status: number | undefined;
@@ -46,7 +46,7 @@ async function ask(url: string, options: Readonly<Record<string, unknown>>, body
   return { status: response.statusCode, body: await text(response) };
 }
 
-describe('docs/security.md and its components', () => {
+describe('docs/operate/security.md and its components', () => {
   let directory: TemporaryDirectory;
   let guard: GuardProcess;
   let mounted: (path: string) => string;
@@ -96,10 +96,10 @@ describe('docs/security.md and its components', () => {
     const fields = z.record(z.string(), z.unknown());
     const config = z
       .object({ scrape_configs: z.tuple([fields]) })
-      .parse(parse(readBlock('docs/metrics.md:scrape-job')));
+      .parse(parse(readBlock('docs/operate/metrics.md:scrape-job')));
     const [{ kubernetes_sd_configs: _discovery, relabel_configs: _relabeling, ...job }] = config.scrape_configs;
     const files = { CA_FILE: join(directory.path, 'made/tls.crt'), TOKEN_FILE: join(directory.path, 'made/token') };
-    return { ...job, ...fields.parse(parse(readBlock('docs/metrics.md:scrape-auth', files))) };
+    return { ...job, ...fields.parse(parse(readBlock('docs/operate/metrics.md:scrape-auth', files))) };
   }
 
   test('accept only the client that presents webhooks.crt', async () => {
@@ -124,7 +124,7 @@ describe('docs/security.md and its components', () => {
     await expect(fetch(`${guard.url}/healthz`)).rejects.toThrow('fetch failed');
   });
 
-  test("let only a Prometheus with the PodMonitor's settings, or those of docs/metrics.md, scrape the metrics", async () => {
+  test("let only a Prometheus with the PodMonitor's settings, or those of docs/operate/metrics.md, scrape the metrics", async () => {
     const { tlsConfig, scheme, authorization } = readMonitorSettings();
     const static_configs = [{ targets: [guard.url.slice('http://'.length)] }];
     const tls_config = {

@@ -52,7 +52,7 @@ describe('the alerts, checked by promtool', () => {
   });
 
   test('link to their runbooks after the command from the docs is run', async () => {
-    const line = readBlock('docs/metrics.md:runbook-urls');
+    const line = readBlock('docs/operate/metrics.md:runbook-urls');
     const directory = await createTemporaryDirectory('runbooks');
     await cp(join(ROOT, 'deploy'), join(directory.path, 'deploy'), { recursive: true });
     await execa('sh', ['-c', line], { cwd: directory.path });
@@ -74,7 +74,7 @@ describe('the alerts, checked by promtool', () => {
   });
 
   test('have a scrape configuration in the docs that Prometheus accepts', async () => {
-    const example = readBlock('docs/metrics.md:scrape-job');
+    const example = readBlock('docs/operate/metrics.md:scrape-job');
     const directory = await createTemporaryDirectory('prometheus-config');
     const config = join(directory.path, 'prometheus.yaml');
     await writeFile(config, withoutDiscovery(example));

@@ -11,7 +11,7 @@ import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 
 const QUERIES = Array.from(
-  readPage('docs/observability.md').matchAll(/```\n(jq [\s\S]+?)```/g),
+  readPage('docs/reference/observability.md').matchAll(/```\n(jq [\s\S]+?)```/g),
   ([, query = '']) => query,
 );
 
@@ -61,20 +61,23 @@ async function runQueries(events: readonly object[]): Promise<readonly string[]>
 test.each([
   ['the recommended installation', []],
   ['the optional webhooks for pods', ['--set=restarts.enabled=true', '--set=webhook.evictionFailurePolicy=Ignore']],
-])('the audit queries of docs/observability.md find all decisions about pods with %s', async (_name, values) => {
-  const webhooks = await renderWebhooks(values);
-  const events = webhooks.flatMap(({ name }) => [
-    buildAuditEvent(name, 'deny', 'LeaderProtected'),
-    buildAuditEvent(name, 'allow', 'BreakGlass'),
-  ]);
-  const [all = ''] = await runQueries([...events, { verb: 'get' }]);
+])(
+  'the audit queries of docs/reference/observability.md find all decisions about pods with %s',
+  async (_name, values) => {
+    const webhooks = await renderWebhooks(values);
+    const events = webhooks.flatMap(({ name }) => [
+      buildAuditEvent(name, 'deny', 'LeaderProtected'),
+      buildAuditEvent(name, 'allow', 'BreakGlass'),
+    ]);
+    const [all = ''] = await runQueries([...events, { verb: 'get' }]);
 
-  const names = webhooks.filter(reviewsPods).map(({ name }) => name);
-  expect(names).toContain('pods.auto.etcd-guard.io');
-  expect(all.split('\n')).toEqual(
-    names.flatMap((name) => [
-      `2030-01-31T12:00:00Z\t${name}\tdelete\tshop/etcd-0\tdeny\tLeaderProtected`,
-      `2030-01-31T12:00:00Z\t${name}\tdelete\tshop/etcd-0\tallow\tBreakGlass`,
-    ]),
-  );
-});
+    const names = webhooks.filter(reviewsPods).map(({ name }) => name);
+    expect(names).toContain('pods.auto.etcd-guard.io');
+    expect(all.split('\n')).toEqual(
+      names.flatMap((name) => [
+        `2030-01-31T12:00:00Z\t${name}\tdelete\tshop/etcd-0\tdeny\tLeaderProtected`,
+        `2030-01-31T12:00:00Z\t${name}\tdelete\tshop/etcd-0\tallow\tBreakGlass`,
+      ]),
+    );
+  },
+);

@@ -70,7 +70,7 @@ test(
   "the manual's command installs both commands from a checkout",
   async () => {
     const [env, cwd] = await Promise.all([createUser(), createRepository()]);
-    await runInShell(readBlock('docs/command-line.md:install'), { cwd, env });
+    await runInShell(readBlock('docs/reference/command-line.md:install'), { cwd, env });
     await expectInstalled(env);
     expect(await realpath(join(env.HOME, 'bin/etcd-guard'))).toBe(await realpath(join(cwd, 'dist/main.js')));
   },
@@ -81,7 +81,7 @@ test(
   "the manual's command installs both commands from git, and they need no checkout",
   async () => {
     const [env, repository] = await Promise.all([createUser(), createRepository()]);
-    const commands = readBlock('docs/command-line.md:install-from-git', { URL: `file://${repository}` });
+    const commands = readBlock('docs/reference/command-line.md:install-from-git', { URL: `file://${repository}` });
     await runInShell(commands, { cwd: env.HOME, env });
     await rm(repository, { recursive: true });
     await expectInstalled(env);

@@ -10,7 +10,7 @@ import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 
-const BLOCKS = listPageBlocks('docs/metrics.md');
+const BLOCKS = listPageBlocks('docs/operate/metrics.md');
 
 /** Returns the first block with this name or language. No cluster runs it here, so the test does not name it by its id. */
 function findBlock(key: string): string {

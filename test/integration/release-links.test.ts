@@ -42,13 +42,13 @@ beforeAll(async () => {
 afterAll(() => release?.remove());
 
 test('a release prints a link where a checkout prints a path', async () => {
-  const path = 'docs/lost-quorum.md#a-survivor-has-the-data';
+  const path = 'docs/repair/lost-quorum.md#a-survivor-has-the-data';
   expect(await runProgram(release.program, 'explain', 'Unverifiable')).toContain(` ${SOURCE_URL}/${path}`);
   expect(await runProgram(inject('program'), 'explain', 'Unverifiable')).toContain(` ${path}`);
 });
 
 test('a link that is wider than its column stays on one line', async () => {
-  expect(await runProgram(release.program, 'serve', '--help')).toContain(`${SOURCE_URL}/docs/injection.md`);
+  expect(await runProgram(release.program, 'serve', '--help')).toContain(`${SOURCE_URL}/docs/protect/injection.md`);
 });
 
 test('no file of a release names a page by its path', async () => {
@@ -58,7 +58,7 @@ test('no file of a release names a page by its path', async () => {
 test('each link of a release leads to a file of the repository', async () => {
   const [, ...afterLinks] = (await readReleaseText()).split(`${SOURCE_URL}/`);
   const paths = afterLinks.map((text) => /^\w[\w./-]*\w/.exec(text)?.[0] ?? text.slice(0, 40));
-  expect(paths).toEqual(expect.arrayContaining(['docs/repair.md', 'deploy/webhook/components/injection']));
+  expect(paths).toEqual(expect.arrayContaining(['docs/repair/README.md', 'deploy/webhook/components/injection']));
   expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
 });
 

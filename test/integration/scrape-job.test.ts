@@ -17,7 +17,7 @@ import { startPrometheus, type Prometheus } from '../harness/programs/prometheus
 /** An alert for a lost quorum. Like etcd's standard alerts, it takes each job with "etcd" in its name for etcd. */
 const NO_MAJORITY_IS_UP = 'avg by (job) (up{job=~".*etcd.*"}) <= 0.5';
 
-const PAGE = readFileSync(join(ROOT, 'docs/metrics.md'), 'utf8');
+const PAGE = readFileSync(join(ROOT, 'docs/operate/metrics.md'), 'utf8');
 const alerts = await readAlerts(join(ROOT, RULES));
 
 let guard: GuardProcess;

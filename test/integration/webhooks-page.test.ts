@@ -8,7 +8,7 @@ import { ROOT } from '../deploy/manifests.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readPage } from '../harness/docs/pages.ts';
 
-const PAGE = 'docs/install/webhooks.md';
+const PAGE = 'docs/reference/webhooks.md';
 const ROWS = /(?<=^\| webhook \|.+\n.+\n)(?:\|.+\n)+/m;
 
 const webhookSchema = z.object({

@@ -50,7 +50,7 @@ test('with a quorum, the listing points to the replacement of the member, and pr
   const simulated = new SimulatedMembers();
   simulated.loseNode('kv-2');
   const { said } = await runCommand(simulated, LIST);
-  expect(said).toContain('docs/members.md');
+  expect(said).toContain('docs/repair/members.md');
   expect(said).not.toContain('delete');
 });
 

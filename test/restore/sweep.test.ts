@@ -1,4 +1,4 @@
-// Fails each call of a run in turn, then goes on or undoes, and checks the four promises of docs/repair.md.
+// Fails each call of a run in turn, then goes on or undoes, and checks the four promises of docs/repair/README.md.
 import { afterAll, describe, expect, test } from 'vitest';
 import type { Task } from '../../src/restore/plan/next-step.ts';
 import { parseRecord } from '../../src/restore/plan/record.ts';

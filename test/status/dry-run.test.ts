@@ -34,6 +34,6 @@ test('says what to check when etcd-guard does not answer, based on the Service t
   );
   const untrusted = `${called} "https://127.0.0.1:8443/": x509: certificate signed by unknown authority`;
   expect(toDryRunResult({ kind: 'unanswered', message: untrusted }, 'etcd-1', expected).message).toContain(
-    'docs/certificates.md#trouble-with-certificates',
+    'docs/operate/certificates.md#trouble-with-certificates',
   );
 });

@@ -594,7 +594,7 @@ describe('PVCs', () => {
       await advance(INTERVAL_MS);
       expect(getStatus().reason).toBe('ClaimOwnerDeleted');
       await expectShownEverywhere('DataKept', REMOVE_OWNERS);
-      await expectShownEverywhere('DataKept', 'docs/remove-etcd.md');
+      await expectShownEverywhere('DataKept', 'docs/operate/remove-etcd.md');
       for (const pod of PODS) api.put(claimObject(`data-${pod}`));
       await advance(INTERVAL_MS);
       expect(findCondition('DataKept')).toBeUndefined();

@@ -11,7 +11,7 @@ import { deadlineReview, deleteReview, evictionReview, imageReview } from '../ha
 import { NEVER_BUSY } from '../fakes/flow-control.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const DOCS = readFileSync(join(ROOT, 'docs/observability.md'), 'utf8');
+const DOCS = readFileSync(join(ROOT, 'docs/reference/observability.md'), 'utf8');
 const [CATALOG = '', OTHER_DECISIONS = ''] = readFileSync(join(ROOT, 'docs/dev/logs.md'), 'utf8').split(
   '\n## Decisions about other objects\n',
 );

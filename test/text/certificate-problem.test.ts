@@ -14,8 +14,8 @@ function buildError(code: string, message: string): Error {
   return Object.assign(new Error(message), { code });
 }
 
-test('the table in docs/certificates.md has a row for each problem, and no other', async () => {
-  const page = await readFile(new URL('../../docs/certificates.md', import.meta.url), 'utf8');
+test('the table in docs/operate/certificates.md has a row for each problem, and no other', async () => {
+  const page = await readFile(new URL('../../docs/operate/certificates.md', import.meta.url), 'utf8');
   const section = page.slice(page.indexOf('\n## Rejected certificates\n'));
   expect(section.match(/(?<=^\| `)[^`]+(?=` \|)/gm)).toEqual(Object.values(CERTIFICATE_PHRASES));
 });
@@ -23,7 +23,7 @@ test('the table in docs/certificates.md has a row for each problem, and no other
 test("a verification error that has no phrase keeps OpenSSL's reason", () => {
   const problem = findCertificateProblem(buildError('UNSPECIFIED', 'unsupported name constraint type'));
   expect(problem && describeCertificateProblem(problem)).toBe(
-    'is invalid (unsupported name constraint type); see docs/certificates.md#rejected-certificates',
+    'is invalid (unsupported name constraint type); see docs/operate/certificates.md#rejected-certificates',
   );
 });
 
@@ -40,6 +40,7 @@ test('a client certificate for etcd whose key is too short is named as the cause
   const { cert, key } = await authority.issue({ commonName: 'client', rsaBits: 768 });
   expect(findTlsProblem({ ca: null, cert: Buffer.from(cert), key: Buffer.from(key) })).toEqual({
     part: 'cert',
-    message: 'the certificate or its CA has a key that is too short; see docs/certificates.md#rejected-certificates',
+    message:
+      'the certificate or its CA has a key that is too short; see docs/operate/certificates.md#rejected-certificates',
   });
 });

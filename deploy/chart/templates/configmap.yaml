@@ -491,7 +491,7 @@ data:
           "id": 10,
           "type": "timeseries",
           "title": "Denials by reason",
-          "description": "Dry runs are left out. docs/reasons.md explains the reasons.",
+          "description": "Dry runs are left out. docs/reference/reasons.md explains the reasons.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"

@@ -26,7 +26,7 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
   if (password === undefined) return buildFragment();
   if (password.secret === null) {
     return buildIncompleteFragment(
-      `its pod sets ${password.name}, but not from a Secret, so etcd may require a password: write the EtcdGuard by hand, with the password in a Secret if authentication is enabled (docs/etcdguard.md)`,
+      `its pod sets ${password.name}, but not from a Secret, so etcd may require a password: write the EtcdGuard by hand, with the password in a Secret if authentication is enabled (docs/reference/etcdguard.md)`,
     );
   }
   const { displayName, ...user } = deriveUser(variables.find((variable) => isUserForPassword(password, variable)));

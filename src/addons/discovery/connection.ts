@@ -90,12 +90,12 @@ function findObstacle(members: readonly Member[], testResult: ConnectionTestResu
   const [unreadableFile] = members.flatMap(({ settings }) => settings.unreadableConfigFile ?? []);
   return unreadableFile === undefined
     ? null
-    : `${unreadableFile} has its settings, and can't be read from here: run init where its members answer, or write its EtcdGuard by hand (docs/etcdguard.md). ${testResult.message}`;
+    : `${unreadableFile} has its settings, and can't be read from here: run init where its members answer, or write its EtcdGuard by hand (docs/reference/etcdguard.md). ${testResult.message}`;
 }
 
 /** Returns the next step for members that reject the derived settings. It quotes none of these settings. */
 export function adviseOnRejection(members: readonly Member[], testResult: ConnectionTestResult): string {
-  const byHand = 'write its EtcdGuard by hand (docs/etcdguard.md)';
+  const byHand = 'write its EtcdGuard by hand (docs/reference/etcdguard.md)';
   if (wantsUser(testResult)) return `Its pods show no password, so give etcd-guard one (${PASSWORD_LINK})`;
   if (mayBeBehindMesh(members, testResult)) {
     return `Its pods show no TLS, so ${MESH_ADVICE}. If etcd itself serves TLS, ${byHand}`;

@@ -100,7 +100,7 @@ function deriveTlsFromEtcdctl(etcdctl: ConfiguredContainer, namespaceData: Names
 function buildFileNotInSecretFragment(file: string | null): TlsFragment {
   const source = file === null ? "the system's CAs" : toSingleLine(file);
   return buildIncompleteFragment(
-    `etcdctl in its pods connects with ${source}, which no Secret or ConfigMap holds: store that in a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
+    `etcdctl in its pods connects with ${source}, which no Secret or ConfigMap holds: store that in a Secret, and write the EtcdGuard by hand (docs/reference/etcdguard.md)`,
   );
 }
 
@@ -134,7 +134,7 @@ function useServerCertAsClient(member: Member, namespaceData: NamespaceData, unr
   const key = findFileSource('key-file', member, namespaceData);
   if (cert === null || key?.kind !== 'Secret') {
     return buildIncompleteFragment(
-      "it asks for a client certificate, and the members' own certificate is not in a Secret: write its EtcdGuard by hand (docs/etcdguard.md)",
+      "it asks for a client certificate, and the members' own certificate is not in a Secret: write its EtcdGuard by hand (docs/reference/etcdguard.md)",
     );
   }
   const note = `client certificate from Secret ${cert.name}, the members' own, since ${unreadableSource} can't be read from here: it may be for servers only`;

@@ -6,7 +6,7 @@ import { formatResourceName, type Change, type ObjectFacts } from './change.ts';
 export type ChangeWithOldObject = Change & { readonly before: ObjectFacts | null };
 
 /**
- * A kind of request that an ExclusiveLock never denies, because Kubernetes would get stuck without it. docs/locks.md
+ * A kind of request that an ExclusiveLock never denies, because Kubernetes would get stuck without it. docs/protect/locks.md
  * lists these requests.
  */
 export interface EssentialRequest {

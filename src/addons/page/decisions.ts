@@ -5,7 +5,7 @@ import { renderVerdictBadge } from './guard-card.ts';
 import { html, renderTable, type Html } from './html.ts';
 import { matchesQuery, formatGuardQuery, type PageQuery } from './query.ts';
 
-/** An entry of the `decisions` list in the response of `/api/status`. See docs/observability.md#status-page. */
+/** An entry of the `decisions` list in the response of `/api/status`. See docs/reference/observability.md#status-page. */
 export interface LoggedDecision extends Omit<DecisionRecord, 'guard'> {
   /** When the decision was made, in RFC 3339. */
   readonly time: string;

@@ -15,7 +15,7 @@ import { toSingleLine } from '../../text/sanitize.ts';
 import type { ClusterOutcome, RequestOutcome, TooFewVoters, Unverifiable } from './rules.ts';
 import type { ClusterObservation, DataLoss, Shrink } from './shrink.ts';
 
-const SHRINK_LINK = 'docs/members.md#shrink-an-etcd-cluster';
+const SHRINK_LINK = 'docs/repair/members.md#shrink-an-etcd-cluster';
 
 type Explanation = Pick<Verdict, 'message' | 'warnings'>;
 

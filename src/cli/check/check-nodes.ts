@@ -51,7 +51,7 @@ const COLUMNS = [
 ];
 
 const MEMBER_OUTSIDE_POD_NOTE =
-  'it runs an etcd member of the control plane outside any pod, so a reboot stops that member without a check (docs/control-plane.md).';
+  'it runs an etcd member of the control plane outside any pod, so a reboot stops that member without a check (docs/protect/control-plane.md).';
 
 const RESULT_LABELS = { allow: 'yes', deny: 'no', unknown: '?' } as const;
 
@@ -176,7 +176,7 @@ function buildNotEvictedResult({ name, mirror }: PodSnapshot): DryRunResult {
   return {
     decision: 'allow',
     reason: 'Unverifiable',
-    message: `${name} is ${kind}: a drain leaves it running, and a reboot then stops its member without a check (docs/control-plane.md).`,
+    message: `${name} is ${kind}: a drain leaves it running, and a reboot then stops its member without a check (docs/protect/control-plane.md).`,
     warnings: [],
     guard: null,
     view: null,

@@ -2,7 +2,7 @@ import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { Explanations } from './explanations.ts';
 
 const NOT_PROTECTED = 'not protected';
-const BY_HAND = 'by hand (docs/protect-your-etcd.md)';
+const BY_HAND = 'by hand (docs/protect/protect-your-etcd.md)';
 const PROTECT_BY_HAND_STEP = `Protect the cluster ${BY_HAND}.`;
 
 /** Explains every reason in auto-protect's Events and in the metric `etcdguard_unguarded_pods`. */
@@ -71,7 +71,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   SeveralStatefulSets: [
     NOT_PROTECTED,
     'The cluster has members outside this StatefulSet or Service.',
-    'If all members are pods in this namespace, protect the cluster by hand (docs/protect-your-etcd.md). Members elsewhere are not supported.',
+    'If all members are pods in this namespace, protect the cluster by hand (docs/protect/protect-your-etcd.md). Members elsewhere are not supported.',
   ],
   SeveralClusters: [
     NOT_PROTECTED,

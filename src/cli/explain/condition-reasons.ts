@@ -36,14 +36,14 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'the garbage collector is waiting to delete PVCs with data',
     "The StatefulSet, pod or custom resource that owns these PVCs was deleted. The garbage collector keeps retrying, and deletes the PVCs as soon as nothing denies that. Members that use these PVCs again don't count towards the quorum when etcd-guard checks a deletion.",
     "To keep the PVCs, remove their owner references with the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
-    'A new etcd cluster of the same name can start on these PVCs, with the old data. To delete the data, stop etcd and turn deletion protection off (docs/remove-etcd.md).',
+    'A new etcd cluster of the same name can start on these PVCs, with the old data. To delete the data, stop etcd and turn deletion protection off (docs/operate/remove-etcd.md).',
   ],
   RestoreUnfinished: [
     'etcd may stay stopped until the restore ends',
     "A run of `etcd-guard restore`, or of its --undo, is still in progress or was interrupted. The StatefulSet's annotation etcd-guard.io/restore records it.",
     'If the restore is still running, wait for it.',
     `Otherwise run the same command again on your own machine, which resumes the restore. To see that command: \`${formatGuardCommand('status -A')}\`.`,
-    'To go back to the old data instead, see docs/lost-quorum.md#undo-a-restore.',
+    'To go back to the old data instead, see docs/repair/lost-quorum.md#undo-a-restore.',
   ],
   Suspended: [
     'nothing is protected, on purpose',
@@ -58,7 +58,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   WebhookNotRegistered: [
     'nothing is protected',
     "etcd-guard's webhook configuration is missing, so the API server does not call it in any namespace.",
-    'Restore the webhook configuration by running an upgrade, even to the same version (docs/upgrading.md#upgrade).',
+    'Restore the webhook configuration by running an upgrade, even to the same version (docs/install/upgrading.md#upgrade).',
   ],
   NoSignOfEtcd: [
     'only evictions are checked',
@@ -112,7 +112,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     NOT_IN_FORCE,
     "etcd-guard can't authenticate to etcd. A Secret is missing or wrong, or etcd-guard has no permission to read it.",
     'Correct the Secret that the message names.',
-    'Give etcd-guard a Role to read the Secret: docs/etcdguard.md#members.',
+    'Give etcd-guard a Role to read the Secret: docs/reference/etcdguard.md#members.',
   ],
   NotInForceNoQuorum: [
     NOT_IN_FORCE,
@@ -152,7 +152,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     "deletions can't be checked",
     "etcd-guard can't authenticate to etcd. A Secret is missing or wrong, or etcd-guard has no permission to read it. etcd itself may be healthy.",
     'Correct the Secret that the message names.',
-    'Give etcd-guard a Role to read the Secret: docs/etcdguard.md#members.',
+    'Give etcd-guard a Role to read the Secret: docs/reference/etcdguard.md#members.',
   ],
   NoAgreedMemberList: [
     "deletions can't be checked",
@@ -251,7 +251,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   CredentialsMissing: [
     'rollouts and drains stop once a member runs a version of etcd that requires a user',
     "etcd has authentication on, and the EtcdGuard has no spec.members.auth. From 3.4.42, 3.5.28 and 3.6 on, etcd answers etcd-guard's checks only with a user.",
-    "Put the password of etcd's root user into a Secret, name it in spec.members.auth, and give etcd-guard a Role to read that Secret (docs/etcdguard.md#add-a-password).",
+    "Put the password of etcd's root user into a Secret, name it in spec.members.auth, and give etcd-guard a Role to read that Secret (docs/reference/etcdguard.md#add-a-password).",
   ],
 };
 
@@ -301,7 +301,7 @@ const OTHER_REASONS: Explanations = {
   AuditMode: [
     'nothing is protected, on purpose',
     'etcd-guard is in audit mode. It allows every request, and reports those that it would deny. The other reasons describe what happens when it enforces.',
-    'To protect etcd, switch to enforcing (docs/audit-mode.md).',
+    'To protect etcd, switch to enforcing (docs/install/audit-mode.md).',
   ],
   QuorumAnswers: ['all is well', 'A quorum of voters responds with the same member list.'],
   AllVotersHealthy: ['all is well', 'A leader is confirmed, and every voter is healthy.'],
@@ -409,7 +409,7 @@ export const LOCK_CONDITION_REASONS: Explanations = {
   ResourceNotAsked: [
     'some of its resources are not locked',
     'The webhook for locks does not cover every resource that the lock names.',
-    "List the resource in the chart's value exclusiveLocks.resources (upgrade with --reset-then-reuse-values), or in a patch of your kustomization (docs/locks.md#more-kinds). Or remove it from spec.resources.",
+    "List the resource in the chart's value exclusiveLocks.resources (upgrade with --reset-then-reuse-values), or in a patch of your kustomization (docs/protect/locks.md#more-kinds). Or remove it from spec.resources.",
   ],
   WebhookNotRegistered: [
     'no lock has an effect',

@@ -11,7 +11,7 @@ import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, SEE_REPLACEMENT_STEPS } from '.
  */
 export type DenialCase = readonly [heading: string, cause: string, ...next: string[]];
 
-/** The kinds of denial by reason, in the order of docs/refused.md. */
+/** The kinds of denial by reason, in the order of docs/operate/refused.md. */
 export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<DenialReason, readonly DenialCase[]>> = {
   LeaderProtected: [
     [
@@ -71,7 +71,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'A rollout is switching etcd between HTTP and TLS. An EtcdGuard connects to all members in the same way, so no setting reaches them all until the rollout is done.',
       `If the rollout switches the peer URLs too, undo it, for example with \`kubectl rollout undo\` or in etcd's chart. etcd's member list keeps the old peer URLs, so only this denial keeps etcd running. To switch them, follow etcd's guide (${PEER_URL_GUIDE}).`,
       `${SUSPEND_WARNING}. So the message offers to suspend the EtcdGuard only if the pods show that the peer URLs keep their scheme. Run its three commands in that case. Data that does not outlive its pod is lost.`,
-      'If the pods hide their peer URLs, as with a config file, compare the new ones with `etcdctl member list`. Only if they are the same, and etcd may stop, suspend the EtcdGuard until the rollout is done (docs/overrides.md#suspend-an-etcdguard).',
+      'If the pods hide their peer URLs, as with a config file, compare the new ones with `etcdctl member list`. Only if they are the same, and etcd may stop, suspend the EtcdGuard until the rollout is done (docs/operate/overrides.md#suspend-an-etcdguard).',
       'Auto-protect adopts the new settings. In an EtcdGuard of your own, update spec.members.tls.',
     ],
     [
@@ -213,11 +213,11 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
   DeletionProtected: [
     [
       '… which has deletion protection',
-      'You can stop etcd, but to delete its data you have to turn deletion protection off first (docs/deletion-protection.md).',
+      'You can stop etcd, but to delete its data you have to turn deletion protection off first (docs/protect/deletion-protection.md).',
       'If you deleted etcd by mistake, apply its manifests again. It restarts with the data on its PVCs.',
       'If you mean to delete the data: `kubectl patch etcdguard NAME -n NS --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\'`, then retry. Turn deletion protection on again if you keep this cluster.',
       'If Argo CD or Flux manages the EtcdGuard, set deletionProtection: false in Git instead. Let that commit sync, and delete etcd in a later commit.',
-      "If `kubectl patch` is Forbidden, you need the ClusterRole etcd-guard-edit, which a namespace's admin does not have (docs/security.md#roles-for-people).",
+      "If `kubectl patch` is Forbidden, you need the ClusterRole etcd-guard-edit, which a namespace's admin does not have (docs/operate/security.md#roles-for-people).",
     ],
   ],
   Locked: [
@@ -233,7 +233,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'This happens when the pods or PVCs of many etcd clusters are evicted or deleted at once. A dry run gets the same message with the reason InternalError, and is not retried.',
       'Leave the drain running: it retries by itself.',
       'Repeat a deletion. If kubectl shows this message, it has already retried ten times.',
-      'If drains or deletions take too long, give etcd-guard more CPU or more replicas (docs/performance.md#cpu).',
+      'If drains or deletions take too long, give etcd-guard more CPU or more replicas (docs/reference/performance.md#cpu).',
     ],
   ],
   InternalError: [

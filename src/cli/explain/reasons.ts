@@ -145,7 +145,7 @@ const OTHER_REASONS: Explanations = {
   WouldDeny: [
     'allowed in audit mode (Event)',
     'etcd-guard is in audit mode, so it allowed a request that it would deny when enforcing. The message has the reason of that denial in parentheses. A PodDisruptionBudget or another webhook may still have rejected the request.',
-    'Look up that reason. Before you switch to enforcing, make sure that the caller can handle the denial (docs/audit-mode.md).',
+    'Look up that reason. Before you switch to enforcing, make sure that the caller can handle the denial (docs/install/audit-mode.md).',
   ],
   UnverifiableAllowed: [
     'allowed by policy (Event)',
@@ -160,12 +160,12 @@ const OTHER_REASONS: Explanations = {
   RolloutHeld: [
     'a rollout or a scale-down is blocked (Event)',
     "The StatefulSet has waited for more than 30 s to delete its next pod, because etcd-guard denies the deletion or denied it earlier. The Event's message has the cause.",
-    'Fix the cause. Then run the last command in the message, which makes the controller retry at once (docs/operating.md#a-rollout-is-held-up).',
+    'Fix the cause. Then run the last command in the message, which makes the controller retry at once (docs/operate/operating.md#a-rollout-is-held-up).',
   ],
   Locked: [
     'denied',
     'An ExclusiveLock covers the object, and its spec.exclusive does not list the user or one of their groups. If several locks cover it, each has to allow the user.',
-    'Override (ends the lock for everybody): `kubectl delete exclusivelock NAME -n NS`. If the lock denies that too, temporarily remove the label etcd-guard.io/lock from the namespace (docs/locks.md#removing-a-lock).',
+    'Override (ends the lock for everybody): `kubectl delete exclusivelock NAME -n NS`. If the lock denies that too, temporarily remove the label etcd-guard.io/lock from the namespace (docs/protect/locks.md#removing-a-lock).',
   ],
   LockedAllowed: [
     'allowed with a warning (Event)',
@@ -184,7 +184,7 @@ const OTHER_REASONS: Explanations = {
   Essential: [
     'allowed',
     "The cluster can't work without this change, so it is allowed whether the object is locked or not.",
-    'Nothing. docs/locks.md#always-allowed lists these changes.',
+    'Nothing. docs/protect/locks.md#always-allowed lists these changes.',
   ],
   Warned: [
     'allowed, with a warning',

@@ -15,7 +15,7 @@ export const LOST_NODE_STEP = `${WAIT_FOR_NODE} Only if the node won't come back
 /** The step for lost nodes that have cost etcd its quorum. */
 export const LOST_QUORUM_NODES_STEP = `${WAIT_FOR_NODE} Only if the nodes won't come back, etcd has no quorum without them, and etcd runs as a StatefulSet, follow ${formatRepairLink('nodes-are-lost')}.`;
 
-/** The steps to replace a member and its data, for users without docs/members.md at hand. */
+/** The steps to replace a member and its data, for users without docs/repair/members.md at hand. */
 export const REPLACEMENT_STEPS: readonly string[] = [
   `Run this command ${ON_OWN_MACHINE}, because it needs your permissions: \`${formatReplaceCommand('POD', 'NS')}\`.`,
   'The new member starts empty, and gets its data from the others. The command first checks that they are healthy and have the data. It then shows its plan, and asks before it changes anything.',

@@ -18,8 +18,8 @@ Without --from, --snapshot or --undo, it only lists what each volume holds, and 
 recover from lost nodes. The listing and --save don't stop etcd.
 
 Run it on your own machine. It calls kubectl, or the command in the variable KUBECTL.
-Steps: docs/lost-quorum.md
-Permissions and limits: docs/restore.md
+Steps: docs/repair/lost-quorum.md
+Permissions and limits: docs/reference/restore.md
 
 FLAG... are flags of etcd that the pods don't show. Their variables are filled in, as in
   -- '--initial-advertise-peer-urls=http://$HOSTNAME.etcd:2380'

@@ -4,7 +4,7 @@ import { getRecordedMode, withMode } from '../../status/mode.ts';
 import type { Observation } from '../../status/observation.ts';
 
 export const AUDIT_MODE_NOTE =
-  'Not protected: etcd-guard is in audit mode, and only reports what it would deny (docs/audit-mode.md).';
+  'Not protected: etcd-guard is in audit mode, and only reports what it would deny (docs/install/audit-mode.md).';
 
 /** Marks the observed status with the mode of the etcd-guard that wrote the stored status, if there is one. */
 export function withRecordedMode(observation: Observation): Observation {

@@ -10,7 +10,7 @@ export interface DeletionProtector {
 }
 
 /** The page with the steps that delete an etcd cluster's data on purpose. */
-export const REMOVAL_PAGE = 'docs/remove-etcd.md';
+export const REMOVAL_PAGE = 'docs/operate/remove-etcd.md';
 
 export const UNPROTECTED_IN_AUDIT_MODE = 'Deletion protection has no effect in audit mode.';
 

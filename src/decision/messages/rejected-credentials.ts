@@ -9,7 +9,7 @@ import { formatRepairLink } from './repair-page.ts';
 import { suggestsOtherProtocol } from './tls-switch.ts';
 import { findRejectedSetting } from '../cause.ts';
 
-export const PASSWORD_LINK = 'docs/etcdguard.md#add-a-password';
+export const PASSWORD_LINK = 'docs/reference/etcdguard.md#add-a-password';
 const REPAIR_LINK = formatRepairLink('the-ca-or-the-password-changes');
 
 /** What has changed since connecting last worked, and the steps that follow from it. */
@@ -37,7 +37,7 @@ export function findSecretsAdvice(guard: Guard | undefined, { pods, answers }: C
     ({ name, servesTls }) => servesTls !== false && getRejectedSetting(answers?.get(name)) === 'tls',
   );
   if (!guard?.lacksSecrets || !wantsTls) return null;
-  return `if etcd now needs a Secret, protect it by hand (docs/protect-your-etcd.md). Or let etcd-guard read all Secrets: ${describeChartUpgrade('autoProtect.secrets=true')}`;
+  return `if etcd now needs a Secret, protect it by hand (docs/protect/protect-your-etcd.md). Or let etcd-guard read all Secrets: ${describeChartUpgrade('autoProtect.secrets=true')}`;
 }
 
 /**

@@ -2,18 +2,18 @@ import type { Advice } from '../../text/denial.ts';
 
 /** Each link is written out, so that test/links.test.ts checks it. */
 const REPAIR_LINKS = {
-  'save-a-snapshot': 'docs/repair.md#save-a-snapshot',
-  'update-the-chart-or-the-manifests': 'docs/repair.md#update-the-chart-or-the-manifests',
-  'the-quorum-is-lost': 'docs/lost-quorum.md',
-  'a-survivor-has-the-data': 'docs/lost-quorum.md#a-survivor-has-the-data',
-  'nodes-are-lost': 'docs/lost-quorum.md#nodes-are-lost',
-  'pods-are-missing': 'docs/lost-quorum.md#pods-are-missing',
-  'replace-a-member': 'docs/members.md#replace-a-member',
-  'turn-rolling-updates-off': 'docs/members.md#turn-rolling-updates-off',
-  'a-member-has-bootstrapped-its-own-cluster': 'docs/members.md#a-member-has-bootstrapped-its-own-cluster',
-  'a-member-will-never-come-back': 'docs/members.md#a-member-will-never-come-back',
-  'an-alarm-is-raised': 'docs/alarms-and-credentials.md#an-alarm-is-raised',
-  'the-ca-or-the-password-changes': 'docs/alarms-and-credentials.md#the-ca-or-the-password-changes',
+  'save-a-snapshot': 'docs/repair/README.md#save-a-snapshot',
+  'update-the-chart-or-the-manifests': 'docs/repair/README.md#update-the-chart-or-the-manifests',
+  'the-quorum-is-lost': 'docs/repair/lost-quorum.md',
+  'a-survivor-has-the-data': 'docs/repair/lost-quorum.md#a-survivor-has-the-data',
+  'nodes-are-lost': 'docs/repair/lost-quorum.md#nodes-are-lost',
+  'pods-are-missing': 'docs/repair/lost-quorum.md#pods-are-missing',
+  'replace-a-member': 'docs/repair/members.md#replace-a-member',
+  'turn-rolling-updates-off': 'docs/repair/members.md#turn-rolling-updates-off',
+  'a-member-has-bootstrapped-its-own-cluster': 'docs/repair/members.md#a-member-has-bootstrapped-its-own-cluster',
+  'a-member-will-never-come-back': 'docs/repair/members.md#a-member-will-never-come-back',
+  'an-alarm-is-raised': 'docs/repair/alarms-and-credentials.md#an-alarm-is-raised',
+  'the-ca-or-the-password-changes': 'docs/repair/alarms-and-credentials.md#the-ca-or-the-password-changes',
 } as const;
 
 /** Returns the link to a repair in the manual. */
@@ -21,15 +21,15 @@ export function formatRepairLink(repair: keyof typeof REPAIR_LINKS): string {
   return REPAIR_LINKS[repair];
 }
 
-/** The anchors of the sections of docs/members.md. */
+/** The anchors of the sections of docs/repair/members.md. */
 export const REPLACEMENT_ANCHORS = ['replace-a-member-by-hand'] as const;
 
-/** Returns a link to docs/members.md, or to one of its sections. */
+/** Returns a link to docs/repair/members.md, or to one of its sections. */
 export function formatReplacementLink(section?: (typeof REPLACEMENT_ANCHORS)[number]): string {
-  return section === undefined ? 'docs/members.md' : `docs/members.md#${section}`;
+  return section === undefined ? 'docs/repair/members.md' : `docs/repair/members.md#${section}`;
 }
 
-export const ADD_MEMBER_LINK = 'docs/members.md#add-a-member';
+export const ADD_MEMBER_LINK = 'docs/repair/members.md#add-a-member';
 
 /**
  * Advice for an etcd without a leader. A denial prints it after the advice to bring back the missing members, so "they"

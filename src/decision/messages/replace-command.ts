@@ -16,7 +16,7 @@ interface ReplaceContext {
 const MIN_VOTERS = 3;
 
 /** The command needs the user's permissions, which etcd-guard's pod does not have. */
-export const ON_OWN_MACHINE = 'on your own machine (to install it, see docs/command-line.md#install)';
+export const ON_OWN_MACHINE = 'on your own machine (to install it, see docs/reference/command-line.md#install)';
 
 export function formatReplaceCommand(pod: string, namespace: string): string {
   return `etcd-guard replace ${pod} -n ${namespace}`;

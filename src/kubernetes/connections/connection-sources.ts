@@ -100,7 +100,7 @@ function formatKeys(keys: readonly string[]): string {
 /** Describes a failed read. For a 403 it says how to grant the permission, which the API server's message does not. */
 function describeReadError({ code, message }: ApiError): string {
   if (code !== 'forbidden') return message;
-  return 'no permission "get" on it (docs/etcdguard.md#members has the Role for etcd-guard)';
+  return 'no permission "get" on it (docs/reference/etcdguard.md#members has the Role for etcd-guard)';
 }
 
 function getContent({ data, binaryData }: Contents, { kind, key }: Source): Buffer | null {

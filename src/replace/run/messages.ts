@@ -105,7 +105,7 @@ function describeGitOps({ statefulSet }: Observation): string[] {
   const tool = findManagingTool(statefulSet.metadata);
   if (tool !== 'Argo CD' && tool !== 'Flux') return [];
   return [
-    `${tool} manages the StatefulSet, and may revert the edits. Pause it first: docs/gitops.md#pause-for-a-repair`,
+    `${tool} manages the StatefulSet, and may revert the edits. Pause it first: docs/install/gitops.md#pause-for-a-repair`,
   ];
 }
 

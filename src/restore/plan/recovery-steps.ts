@@ -310,6 +310,6 @@ function describeSpareNodes(unreachable: readonly Unreachable[]): string[] {
     .map(({ pod }) => pod);
   if (pods.length === 0) return [];
   return [
-    `Make sure that a node can run ${pods.join(' and ')}. If you can't add one, restore to a single member instead:\n     docs/lost-quorum.md#no-spare-node`,
+    `Make sure that a node can run ${pods.join(' and ')}. If you can't add one, restore to a single member instead:\n     docs/repair/lost-quorum.md#no-spare-node`,
   ];
 }

@@ -100,7 +100,7 @@ A restore would split it into two clusters that both accept writes. Stop those m
     case 'no-room':
       return `not every volume has enough free space for the restore:
 ${refusal.volumes.map(formatShortage).join('\n')}
-Enlarge these PVCs, or delete what earlier restores have left on them: docs/lost-quorum.md#delete-the-old-data`;
+Enlarge these PVCs, or delete what earlier restores have left on them: docs/repair/lost-quorum.md#delete-the-old-data`;
     case 'volume-full':
       return formatFullVolume(refusal, target);
     case 'over-quota':
@@ -172,7 +172,7 @@ const ON_DELETE_PATCH = '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUp
 function formatTemplateChange({ kubectl, name }: Target): string {
   return `Before you change the template, turn off rolling updates, which could restart the last healthy members:
   ${kubectl} patch statefulset ${name} -p '${ON_DELETE_PATCH}'
-After the change, replace the pods one at a time, and run this command again: docs/restore.md#change-the-pod-template
+After the change, replace the pods one at a time, and run this command again: docs/reference/restore.md#change-the-pod-template
 Make the same change in etcd's chart or manifests: ${formatRepairLink('update-the-chart-or-the-manifests')}`;
 }
 

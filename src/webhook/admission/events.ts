@@ -37,7 +37,7 @@ export interface DecisionRecord {
   readonly dryRun: boolean;
 }
 
-/** The Event type for each reason, or null if it gets no Event. docs/observability.md describes when each is recorded. */
+/** The Event type for each reason, or null if it gets no Event. docs/reference/observability.md describes when each is recorded. */
 export const EVENT_TYPES = {
   NotGuarded: null,
   AlreadyGoing: null,

@@ -83,7 +83,7 @@ const MISSING_ROOT_CODES: ReadonlySet<string> = new Set([
 
 function buildNotAcceptedRejection(code: string): HttpRejection {
   const advice = MISSING_ROOT_CODES.has(code)
-    ? 'the file of --client-ca must include the root CA, not only an intermediate: see docs/certificates.md#the-ca-of-clients'
+    ? 'the file of --client-ca must include the root CA, not only an intermediate: see docs/operate/certificates.md#the-ca-of-clients'
     : '--client-ca names the trusted CA';
   return { kind: 'Unauthenticated', error: `the client certificate is not accepted (${code}); ${advice}` };
 }

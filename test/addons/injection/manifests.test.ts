@@ -90,7 +90,7 @@ test('the webhook gets new pods that opt in, in protected namespaces, and never 
   });
 });
 
-test('the component grants etcd-guard the permissions that docs/injection.md lists', () => {
+test('the component grants etcd-guard the permissions that docs/protect/injection.md lists', () => {
   expect(findOnly(objects, 'ClusterRole')).toMatchObject({
     rules: [
       { apiGroups: [''], resources: ['pods/status'], verbs: ['patch'] },
@@ -108,7 +108,7 @@ test('the component grants etcd-guard the permissions that docs/injection.md lis
     roleRef: { kind: 'ClusterRole', name: findOnly(objects, 'ClusterRole').metadata.name },
     subjects,
   });
-  const docs = readFileSync(join(DEPLOY, '../docs/injection.md'), 'utf8');
+  const docs = readFileSync(join(DEPLOY, '../docs/protect/injection.md'), 'utf8');
   const rows = [...docs.matchAll(/^\| `(.+?)` \| ((?:get|list|watch|patch|, )+) \| .+ \|$/gm)];
   expect(rows.map(([, what, verbs]) => [what, verbs])).toEqual([
     ['pods/status', 'patch'],
@@ -117,8 +117,8 @@ test('the component grants etcd-guard the permissions that docs/injection.md lis
   ]);
 });
 
-test('docs/injection.md has an EtcdGuard whose spec.inject is valid', () => {
-  const docs = readFileSync(join(DEPLOY, '../docs/injection.md'), 'utf8');
+test('docs/protect/injection.md has an EtcdGuard whose spec.inject is valid', () => {
+  const docs = readFileSync(join(DEPLOY, '../docs/protect/injection.md'), 'utf8');
   const [, yaml = ''] = /```yaml guard\n( *apiVersion[\s\S]+?)```/.exec(docs) ?? [];
   const { spec } = z.object({ spec: z.unknown() }).parse(parse(yaml));
   expect(guardSpec.parse(spec).inject).toEqual({

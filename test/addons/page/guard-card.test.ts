@@ -78,7 +78,7 @@ describe('an etcd without a quorum', () => {
   ])('gets "%s", the way to its repair, and no green tick', (state, options) => {
     const card = renderCard(options);
     expect(extractText(card)).toContain(state);
-    expect(card).toContain('docs/lost-quorum.md');
+    expect(card).toContain('docs/repair/lost-quorum.md');
     expect(card).not.toMatch(/may be deleted now|✓|can only help/);
   });
 });
@@ -112,11 +112,11 @@ describe('the headline', () => {
       },
     ],
     [
-      'No leader: the members that answer report none. If etcd stays down, see docs/lost-quorum.md.',
+      'No leader: the members that answer report none. If etcd stays down, see docs/repair/lost-quorum.md.',
       { leaderless: true, voters: 1, verdicts: [['deny', 'QuorumLost']] },
     ],
     [
-      "Too few members answer: etcd is down, or etcd-guard can't reach them. If etcd stays down, see docs/lost-quorum.md.",
+      "Too few members answer: etcd is down, or etcd-guard can't reach them. If etcd stays down, see docs/repair/lost-quorum.md.",
       { silent: [0, 1, 2], voters: 3, verdicts: UNVERIFIABLE },
     ],
     [

@@ -87,7 +87,7 @@ describe('a scale-down', () => {
       ].join('\n'),
     );
     expect(decideScale('delete target=a voters=(a*,b,c)', 1).message).toMatch(
-      /\nNext: for fewer members, remove them from etcd first: see docs\/members.md#shrink\S+\nIf you mean/,
+      /\nNext: for fewer members, remove them from etcd first: see docs\/repair\/members.md#shrink\S+\nIf you mean/,
     );
     expect(decideScale('delete target=a voters=(a*,b,c) losing=(a)', 2).message).toContain(
       '[1 of 3 voters would stay healthy besides a, whose data is about to be deleted; it needs 2]',
@@ -118,7 +118,7 @@ describe('a scale-down', () => {
 
   test('warns about voters that etcd still counts', () => {
     expect(decideScale('delete target=a voters=(a*,b,c)', 2).warnings).toEqual([
-      'etcd cluster default/etcd still counts c (c0) among its voters, so it can spare fewer. Next: etcdctl member remove ID (docs/members.md#a-member-will-never-come-back)',
+      'etcd cluster default/etcd still counts c (c0) among its voters, so it can spare fewer. Next: etcdctl member remove ID (docs/repair/members.md#a-member-will-never-come-back)',
     ]);
   });
 

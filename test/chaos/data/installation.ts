@@ -11,7 +11,7 @@ import type { ServiceNetwork } from '../../harness/network/service-network.ts';
 
 const REPLICAS = 2;
 /** Every revision has the off switch on this page. */
-const OFF_SWITCH_PAGE = 'docs/refused.md';
+const OFF_SWITCH_PAGE = 'docs/operate/refused.md';
 const DELETION_PROTECTION = 'autoProtect.deletionProtection=true';
 /** The README's Helm values. A chart supports a value if its values.yaml contains the key used here. */
 const VALUES = {

@@ -28,29 +28,29 @@ function formatBullets(steps: readonly string[]): string {
   return steps.map((step) => `- ${addLinks(step)}`).join('\n');
 }
 
-const LOST_NODE_LINK = "If a member's node is down, see [Repair etcd](repair.md).";
+const LOST_NODE_LINK = "If a member's node is down, see [Repair etcd](../repair/README.md).";
 const BREAK_GLASS_COMMAND = /`kubectl annotate (pod|pvc) [^`]+break-glass=[^`]+`, then retry .+/g;
 
 /** `explain` spells out the procedures. A page links to their homes instead. */
 function addLinks(text: string): string {
   return text
-    .replaceAll(RETRY_STEP, '[Make the controller retry](operating.md#a-rollout-is-held-up).')
+    .replaceAll(RETRY_STEP, '[Make the controller retry](../operate/operating.md#a-rollout-is-held-up).')
     .replaceAll(LOST_NODE_STEP, LOST_NODE_LINK)
     .replaceAll(LOST_QUORUM_NODES_STEP, LOST_NODE_LINK)
     .replaceAll(
       BREAK_GLASS_COMMAND,
-      (_, kind) => `use [break-glass](overrides.md#break-glass) on the ${kind === 'pvc' ? 'PVC' : 'pod'}.`,
+      (_, kind) => `use [break-glass](../operate/overrides.md#break-glass) on the ${kind === 'pvc' ? 'PVC' : 'pod'}.`,
     )
-    .replaceAll(/docs\/((?:[\w-]+\/)*([\w-]+\.md)[#\w-]*)/g, '[$2]($1)')
-    .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](members.md)')
+    .replaceAll(/docs\/(([\w/-]+\.md)[#\w-]*)/g, '[$2](../$1)')
+    .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](../repair/members.md)')
     .replaceAll(
       /see ([A-Z]\w+)/g,
-      (_, reason: string) => `see ${linkTo(reason, reason in DENIALS ? 'refused.md' : 'reasons.md')}`,
+      (_, reason: string) => `see ${linkTo(reason, reason in DENIALS ? 'operate/refused.md' : 'reference/reasons.md')}`,
     );
 }
 
 function linkTo(reason: string, page: string): string {
-  return `[${reason}](${page}#${reason.toLowerCase()})`;
+  return `[${reason}](../${page}#${reason.toLowerCase()})`;
 }
 
 const INTRODUCTION = `# Reasons
@@ -98,7 +98,7 @@ function formatFirstCell(explanation: Explanation): string {
   const { reason, denialKinds } = explanation;
   const first = [...COLUMN_ROWS, ...OTHER_ROWS].find((row) => row.reason === reason);
   const anchor = first === explanation ? `<a id="${reason.toLowerCase()}"></a>` : '';
-  return anchor + (denialKinds.length > 0 ? linkTo(reason, 'refused.md') : reason);
+  return anchor + (denialKinds.length > 0 ? linkTo(reason, 'operate/refused.md') : reason);
 }
 
 function formatRow(explanation: Explanation): readonly string[] {
@@ -113,7 +113,7 @@ function formatRow(explanation: Explanation): readonly string[] {
   return cells.map((cell) => cell.replaceAll('|', String.raw`\|`));
 }
 
-test('docs/reasons.md says what explain says, or links to it', async () => {
+test('docs/reference/reasons.md says what explain says, or links to it', async () => {
   const columns = ['reason', 'result', 'meaning'];
   const parts = [
     INTRODUCTION,
@@ -126,15 +126,15 @@ test('docs/reasons.md says what explain says, or links to it', async () => {
     ]),
   ];
   const made = `${parts.join('\n\n')}\n`;
-  expect(await readPart('reasons.md', /.*/s, made)).toBe(made);
+  expect(await readPart('reference/reasons.md', /.*/s, made)).toBe(made);
 });
 
-test('docs/reasons.md has exactly one anchor for each reason', async () => {
-  const anchors = (await read('reasons.md')).toLowerCase().match(/(?<=<a id=")\w+/g) ?? [];
+test('docs/reference/reasons.md has exactly one anchor for each reason', async () => {
+  const anchors = (await read('reference/reasons.md')).toLowerCase().match(/(?<=<a id=")\w+/g) ?? [];
   expect(anchors.toSorted()).toEqual(EXPLAINED_REASONS.map((reason) => reason.toLowerCase()).toSorted());
 });
 
-test('docs/refused.md says what explain says about each refusal', async () => {
+test('docs/operate/refused.md says what explain says about each refusal', async () => {
   const parts = Object.entries(DENIALS).flatMap(([reason, denialKinds]) => {
     const { meaning = '', next = [] } = EXPLANATIONS.find((one) => one.reason === reason) ?? {};
     const each = denialKinds.flatMap(([heading, cause, ...steps]) => [
@@ -147,7 +147,7 @@ test('docs/refused.md says what explain says about each refusal', async () => {
     return [`## ${reason}`, meaning, ...each, ...overrides];
   });
   const made = parts.join('\n\n');
-  expect(await readPart('refused.md', /(?<=-->\n\n).*(?=\n\n## While)/s, made)).toBe(made);
+  expect(await readPart('operate/refused.md', /(?<=-->\n\n).*(?=\n\n## While)/s, made)).toBe(made);
 });
 
 test.each([
@@ -157,14 +157,14 @@ test.each([
   'etcd cluster NAME has no leader',
   '… Its node NODE is not Ready',
   "etcd-guard can't reach etcd cluster NAME",
-])('docs/refused.md leads from "%s", which a lost node causes, to the repairs', async (heading) => {
-  const section = (await read('refused.md')).split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`));
+])('docs/operate/refused.md leads from "%s", which a lost node causes, to the repairs', async (heading) => {
+  const section = (await read('operate/refused.md')).split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`));
   expect(section).toContain(LOST_NODE_LINK);
 });
 
 // Kubernetes deletes the pods of a deleted Node by itself, and the StatefulSet may not have recreated them yet.
 test('the steps that replace a member tolerate a pod that is already gone', async () => {
-  const sections = (await read('members.md')).match(/```sh (node|pending).+?\n##/gs) ?? [];
+  const sections = (await read('repair/members.md')).match(/```sh (node|pending).+?\n##/gs) ?? [];
   expect(sections).toHaveLength(2);
   for (const steps of sections) {
     const deletions = steps.match(/kubectl delete pod [^`&\n]+/g);

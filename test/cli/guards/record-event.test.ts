@@ -55,7 +55,7 @@ test('writes an Event on each object', async () => {
 
 test('returns the cause when the Event can’t be written', async () => {
   server.handle = answerWith(403, status(403, 'Forbidden', { message: 'may not' }));
-  expect(await guards.recordEvent(MOVED)).toContain('docs/command-line.md lists the permissions');
+  expect(await guards.recordEvent(MOVED)).toContain('docs/reference/command-line.md lists the permissions');
 });
 
 test('advises to log in again after a 401, and not to check permissions', async () => {

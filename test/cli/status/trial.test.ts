@@ -27,7 +27,7 @@ function formatDenial(fields: object) {
   return { rows: rows.map((row) => row.split(/ {2,}/).slice(1)), legend: legend.split('\n') };
 }
 
-test('the report is as docs/audit-mode.md shows it, and its note says what is missing', () => {
+test('the report is as docs/install/audit-mode.md shows it, and its note says what is missing', () => {
   const deletion = part('Deletion', 1, ['system:serviceaccount:shop:cleanup'], { lastTime: '2027-01-05T02:00:07Z' });
   const operations = [deletion, part('Eviction', 2, ['alice', 'bob'], { lastObject: 'etcd-1' })];
   const last = { lastTime: '2027-01-08T03:15:40Z', lastObject: 'etcd-2' };
@@ -40,7 +40,7 @@ test('the report is as docs/audit-mode.md shows it, and its note says what is mi
   };
   const wouldDeny = [{ ...DENIAL, reason: 'QuorumAtRisk', count: 3, operations }];
   const [report, , note] = format({ ...EMPTY, wouldDeny, wouldTransfer }).split('\n\n');
-  expect(readPage('docs/audit-mode.md')).toContain(`text\n${report}\n\`\`\``);
+  expect(readPage('docs/install/audit-mode.md')).toContain(`text\n${report}\n\`\`\``);
   expect(note).toContain('A deleted etcd cluster is not in this report');
   expect(note).toContain("If the API server can't reach the webhook, nothing is recorded");
 });

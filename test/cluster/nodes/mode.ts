@@ -6,11 +6,11 @@ import { waitUntil } from '../driver/wait.ts';
 import { readBlock } from '../../harness/docs/blocks.ts';
 import type { Stage } from './scenario.ts';
 
-const BLOCKS = { enforce: 'docs/audit-mode.md:enforce', audit: 'docs/audit-mode.md:audit' } as const;
+const BLOCKS = { enforce: 'docs/install/audit-mode.md:enforce', audit: 'docs/install/audit-mode.md:audit' } as const;
 
 const getMode = (pod: V1Pod): Mode => (pod.spec?.containers[0]?.args?.includes('--mode=audit') ? 'audit' : 'enforce');
 
-/** Runs the command of docs/audit-mode.md, and waits until no replica of the other mode is left. */
+/** Runs the command of docs/install/audit-mode.md, and waits until no replica of the other mode is left. */
 async function switchTo({ guard, etcd }: Stage, mode: Mode): Promise<void> {
   await run('bash', ['-ec', readBlock(BLOCKS[mode], { CHART: 'deploy/chart' })]);
   await waitUntil('the old replicas are gone', () => [...guard.pods.values()].every((pod) => getMode(pod) === mode));

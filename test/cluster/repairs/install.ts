@@ -17,7 +17,7 @@ export async function install(etcd: RepairedEtcd, variant: Variant = {}): Promis
 }
 
 export async function installWithTls(etcd: RepairedEtcd, variant: Variant = {}): Promise<void> {
-  etcd.etcdctlFlags.push(...readBlock('docs/repair.md:tls').trim().split(' '));
+  etcd.etcdctlFlags.push(...readBlock('docs/repair/README.md:tls').trim().split(' '));
   await makeCertificates(etcd, 'authority');
   await installKustomization(etcd, 'deploy/overlays/etcd/tls', variant);
 }

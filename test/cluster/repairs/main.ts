@@ -11,7 +11,7 @@ import { SCENARIOS } from './scenarios/all.ts';
 
 const USAGE = `scripts/e2e-repairs.sh [--context NAME] [SCENARIO...]
 
-Breaks etcd in each way that docs/repair.md lists, and repairs it with scripts/restore.sh and the commands of the
+Breaks etcd in each way that docs/repair/README.md lists, and repairs it with scripts/restore.sh and the commands of the
 manual. Then it checks that each member has every key, and that etcd is protected as before.
 
 Scenarios (by default, all). Each creates the namespace e2e-SCENARIO, and deletes it again:

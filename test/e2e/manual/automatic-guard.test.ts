@@ -53,7 +53,7 @@ const readGuard = () => cluster.api.admin.get(GUARD);
 const patchGuard = (spec: object) => cluster.api.admin.patch(GUARD, { spec });
 
 async function isProtected(): Promise<boolean> {
-  const claims = await follow('docs/deletion-protection.md:list-protected');
+  const claims = await follow('docs/protect/deletion-protection.md:list-protected');
   return claims.includes(CLAIMS.replaceAll(' ', ', ')) && (await tryDeletion('pod etcd-0')).includes('etcd-0 leads');
 }
 
@@ -79,7 +79,7 @@ function readExplainedCommand(start: string, values: Readonly<Record<string, str
 
 describe('everyday tasks', () => {
   test('the list of protected PVCs is the one that the page shows', async () => {
-    const id = 'docs/deletion-protection.md:list-protected';
+    const id = 'docs/protect/deletion-protection.md:list-protected';
     expect(await follow(id)).toBe(readShownOutput(id));
   });
 
@@ -87,9 +87,9 @@ describe('everyday tasks', () => {
     await checkout.paste('kubectl create rolebinding admin --clusterrole=admin --user=kim');
     const patch = () => checkout.show(`kubectl patch etcdguard etcd --as=kim --type=merge -p '{}'`);
     await expect.poll(patch, POLL).toContain('cannot patch');
-    const user = readInlineCode('docs/security.md', '--user', { USER: 'kim' });
+    const user = readInlineCode('docs/operate/security.md', '--user', { USER: 'kim' });
     await checkout.paste(
-      readBlock('docs/security.md:roles')
+      readBlock('docs/operate/security.md:roles')
         .replace('-n etcd ', '')
         .replace(/--group=\S+/, user),
     );
@@ -97,7 +97,7 @@ describe('everyday tasks', () => {
   });
 
   test('the annotation for frequent checks lasts 15 minutes, and the columns follow a new leader', async () => {
-    await follow('docs/operating.md:watch');
+    await follow('docs/operate/operating.md:watch');
     expect(await readMinutesLeft(GUARD, 'etcd-guard.io/watch-until')).toBe(15);
     await db.etcd.moveLeader('etcd-1');
     await expect.poll(listGuards, POLL).toMatch(/ etcd-1 +3\/3 /);
@@ -105,8 +105,8 @@ describe('everyday tasks', () => {
 
   test("break-glass deletes the leader's pod, with the output that the page shows", async () => {
     expect(await tryDeletion('pod etcd-1')).toContain(DENIED);
-    await follow('docs/overrides.md:break-glass', { POD: 'etcd-1' });
-    const id = 'docs/overrides.md:delete-pod';
+    await follow('docs/operate/overrides.md:break-glass', { POD: 'etcd-1' });
+    const id = 'docs/operate/overrides.md:delete-pod';
     const [warning = ''] = readShownOutput(id).split('\n');
     expect(await checkout.show(readBlock(id, { ...NAMES, POD: 'etcd-1' }))).toContain(
       `${warning}\npod "etcd-1" deleted`,
@@ -119,7 +119,7 @@ describe('everyday tasks', () => {
     ['pvc', 'data-etcd-0', 'persistentvolumeclaims'],
   ])('break-glass on a %s that is not deleted expires, and the runbook removes it', async (kind, POD, resource) => {
     const forKind = (commands: string) => commands.replace('annotate pod', `annotate ${kind}`);
-    await checkout.paste(forKind(readBlock('docs/overrides.md:break-glass', { ...NAMES, POD })));
+    await checkout.paste(forKind(readBlock('docs/operate/overrides.md:break-glass', { ...NAMES, POD })));
     expect(await tryDeletion(`${kind} ${POD}`)).not.toContain(DENIED);
     const path = `/api/v1/namespaces/default/${resource}/${POD}`;
     expect(await readMinutesLeft(path, 'etcd-guard.io/break-glass-until')).toBe(15);
@@ -159,10 +159,10 @@ describe('everyday tasks', () => {
     await checkout.paste(
       readInlineCode('docs/runbooks/EtcdGuardInjectionIncomplete.md', 'kubectl -n NS rollout restart', NAMES),
     );
-    await expect.poll(() => follow('docs/operating.md:describe-rollout'), POLL).toMatch(/RolloutHeld .*etcd-2/);
+    await expect.poll(() => follow('docs/operate/operating.md:describe-rollout'), POLL).toMatch(/RolloutHeld .*etcd-2/);
     await patchGuard({ policy: { handOff } });
-    await follow('docs/operating.md:retry', { POD: 'etcd-0' });
-    expect(await follow('docs/operating.md:wait-for-rollout')).toContain('3 new pods have been updated');
+    await follow('docs/operate/operating.md:retry', { POD: 'etcd-0' });
+    expect(await follow('docs/operate/operating.md:wait-for-rollout')).toContain('3 new pods have been updated');
     await waitUntilProtected();
   });
 });
@@ -174,7 +174,7 @@ function labelTemplate(value: string | null): Promise<unknown> {
 
 describe('lifting the protection', () => {
   test('the exemption applies to the listed user and group, and to nobody else', async () => {
-    await checkout.write('exempt.yaml', readBlock('docs/overrides.md:exempt'));
+    await checkout.write('exempt.yaml', readBlock('docs/operate/overrides.md:exempt'));
     await checkout.paste('kubectl patch etcdguard etcd --type=merge --patch-file=exempt.yaml');
     expect(await tryLeaderAs('--as=system:serviceaccount:operators:etcd-operator')).toContain('"etcd-0" deleted');
     expect(await tryLeaderAs('--as=kim --as-group=etcd-admins')).toContain('"etcd-0" deleted');
@@ -182,8 +182,8 @@ describe('lifting the protection', () => {
   });
 
   test("the namespace's label ends the protection, until it has its former value again", async () => {
-    expect(await follow('docs/overrides.md:show-label')).toContain('etcd-guard.io/protect=auto');
-    await follow('docs/overrides.md:disable-namespace');
+    expect(await follow('docs/operate/overrides.md:show-label')).toContain('etcd-guard.io/protect=auto');
+    await follow('docs/operate/overrides.md:disable-namespace');
     await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
     expect(await tryDeletion('pod/etcd-0 pvc/data-etcd-0')).not.toContain(DENIED);
     await checkout.paste('kubectl label namespace default --overwrite etcd-guard.io/protect=auto');
@@ -191,7 +191,7 @@ describe('lifting the protection', () => {
   });
 
   test("the StatefulSet's label removes the EtcdGuard", async () => {
-    await checkout.paste(readInlineCode('docs/auto-protect.md', 'kubectl label statefulset', NAMES));
+    await checkout.paste(readInlineCode('docs/protect/auto-protect.md', 'kubectl label statefulset', NAMES));
     await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
     await checkout.paste('kubectl label statefulset etcd etcd-guard.io/protect-');
     await waitUntilProtected();
@@ -209,7 +209,7 @@ describe('lifting the protection', () => {
 describe('stopping etcd', () => {
   test('needs no suspension with the policy that auto-protect writes', async () => {
     expect((await cluster.api.admin.get(GUARD)).spec).toMatchObject({ policy: { shutdown: 'Allow' } });
-    const shown = await checkout.show(readBlock('docs/remove-etcd.md:scale-to-zero', NAMES));
+    const shown = await checkout.show(readBlock('docs/operate/remove-etcd.md:scale-to-zero', NAMES));
     expect(shown).toContain('(policy.shutdown: Allow): etcd stops.');
     await expect.poll(() => listNames('pods'), POLL).toBe('');
     await checkout.paste('kubectl scale statefulset etcd --replicas=3');
@@ -227,7 +227,7 @@ describe('stopping etcd', () => {
 
     await db.apply();
     await expect.poll(listGuards, POLL).toContain('ClaimOwnerDeleted');
-    await checkout.paste(readBlock('docs/overrides.md:keep-pvcs', NAMES).replace('PVC...', CLAIMS));
+    await checkout.paste(readBlock('docs/operate/overrides.md:keep-pvcs', NAMES).replace('PVC...', CLAIMS));
     await expect.poll(listGuards, POLL).not.toContain('ClaimOwnerDeleted');
     await waitUntilProtected();
     expect(await readClaims('uid')).toBe(uids);
@@ -240,7 +240,7 @@ describe("init's manifests", () => {
     const kept = { exempt: ['kim'], maxRaftLag: 50, deletionProtection: true };
     const edits = { leader: 'HandOff', handOff: ['kim'], quorum: 'Warn', unknown: 'Deny', shutdown: 'Allow' };
     await patchGuard({ suspend: true, policy: { ...kept, ...edits } });
-    await follow('docs/protect-your-etcd.md:apply');
+    await follow('docs/protect/protect-your-etcd.md:apply');
 
     await expect.poll(async () => (await readGuard()).metadata.labels, POLL).toBeUndefined();
     const { metadata, spec } = await readGuard();
@@ -253,7 +253,7 @@ describe("init's manifests", () => {
       quorum: 'Enforce',
       unknown: 'AllowUntilSeen',
     });
-    expect(await follow('docs/overrides.md:show-label')).toContain('etcd-guard.io/protect=enabled');
+    expect(await follow('docs/operate/overrides.md:show-label')).toContain('etcd-guard.io/protect=enabled');
   });
 });
 
@@ -263,13 +263,13 @@ describe('removing etcd', () => {
     await until('the EtcdGuard is deleted', () => checkout.paste('kubectl delete etcdguard etcd'));
     await waitUntilProtected();
 
-    await follow('docs/remove-etcd.md:scale-to-zero');
+    await follow('docs/operate/remove-etcd.md:scale-to-zero');
     await expect.poll(() => listNames('pods'), POLL).toBe('');
-    await follow('docs/remove-etcd.md:turn-off-protection');
-    await follow('docs/remove-etcd.md:delete-data');
+    await follow('docs/operate/remove-etcd.md:turn-off-protection');
+    await follow('docs/operate/remove-etcd.md:delete-data');
     await expect.poll(() => listNames('etcdguards,pvc,statefulsets'), POLL).toBe('');
-    await follow('docs/remove-etcd.md:remove-label');
-    expect(await follow('docs/overrides.md:show-label')).not.toContain('etcd-guard.io/protect');
+    await follow('docs/operate/remove-etcd.md:remove-label');
+    expect(await follow('docs/operate/overrides.md:show-label')).not.toContain('etcd-guard.io/protect');
   });
 });
 
@@ -278,6 +278,8 @@ test("the label on an operator's Service removes the EtcdGuard", async () => {
   onTestFinished(() => operated.stop());
   await operated.create('GarbageCollector');
   await expect.poll(listGuards, POLL).toMatch(/operated .* 3\/3 /);
-  await checkout.paste(readInlineCode('docs/auto-protect.md', 'kubectl label service', { ...NAMES, NAME: 'operated' }));
+  await checkout.paste(
+    readInlineCode('docs/protect/auto-protect.md', 'kubectl label service', { ...NAMES, NAME: 'operated' }),
+  );
   await expect.poll(() => listNames('etcdguards'), POLL).toBe('');
 });

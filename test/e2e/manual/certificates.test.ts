@@ -1,5 +1,5 @@
 /* oxlint-disable vitest/expect-expect -- expectNewCa and expectTrusted have the assertions */
-// Runs the commands of docs/certificates.md. The scenario own-certificate of test/cluster/operations has the renewals,
+// Runs the commands of docs/operate/certificates.md. The scenario own-certificate of test/cluster/operations has the renewals,
 // because they need a kubelet that updates a mounted Secret.
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
@@ -15,8 +15,8 @@ import { requireBinary } from '../../harness/programs/require-binary.ts';
 
 const POLL = { timeout: 90_000, interval: 500 };
 const CHART = 'deploy/chart';
-const REPLACE_CA = readBlock('docs/certificates.md:replace-ca');
-const OWN_CERTIFICATE = readBlock('docs/certificates.md:own-certificate', { CHART });
+const REPLACE_CA = readBlock('docs/operate/certificates.md:replace-ca');
+const OWN_CERTIFICATE = readBlock('docs/operate/certificates.md:own-certificate', { CHART });
 
 let cluster: InstalledGuard;
 let checkout: Checkout;
@@ -106,9 +106,9 @@ describe('with kustomize, locks and injection', { timeout: 300_000 }, () => {
     const hasKey = async () =>
       (await checkout.paste('kubectl get secret etcd-guard-tls -n etcd-guard -o yaml')).includes('ca.key:');
     await checkout.paste('kubectl delete role etcd-guard-certificate -n etcd-guard');
-    await checkout.paste(readBlock('docs/certificates.md:rotate-ca'));
+    await checkout.paste(readBlock('docs/operate/certificates.md:rotate-ca'));
     expect(await hasKey()).toBe(false);
-    await checkout.paste(readBlock('docs/upgrading.md:apply', { DIRECTORY: 'local' }));
+    await checkout.paste(readBlock('docs/install/upgrading.md:apply', { DIRECTORY: 'local' }));
     await expect.poll(hasKey, { ...POLL, timeout: 180_000 }).toBe(true);
     await waitForDenial();
   });
@@ -117,13 +117,13 @@ describe('with kustomize, locks and injection', { timeout: 300_000 }, () => {
     await checkout.paste(OWN_CERTIFICATE.split('\n')[0] ?? '');
     await apply('given-certificate');
     await checkout.paste('kubectl -n etcd-guard rollout status deployment/etcd-guard');
-    await checkout.paste(readBlock('docs/certificates.md:patch-ca-bundle', { FILE: 'certificates/ca.crt' }));
+    await checkout.paste(readBlock('docs/operate/certificates.md:patch-ca-bundle', { FILE: 'certificates/ca.crt' }));
     await expectTrusted('certificates/ca.crt');
   });
 
   test('all webhooks trust both CAs while the CA is replaced', async () => {
-    await checkout.paste(readBlock('docs/certificates.md:new-ca'));
-    await checkout.paste(readBlock('docs/certificates.md:patch-ca-bundle', { FILE: 'both-cas.crt' }));
+    await checkout.paste(readBlock('docs/operate/certificates.md:new-ca'));
+    await checkout.paste(readBlock('docs/operate/certificates.md:patch-ca-bundle', { FILE: 'both-cas.crt' }));
     await checkout.paste('kubectl apply -k local');
     await expectTrusted('both-cas.crt');
   });
@@ -137,7 +137,8 @@ describe('with Helm 4, on a release that Helm 3 has installed', { timeout: 300_0
   }, 180_000);
 
   test('the CA is replaced immediately, and the old one is no longer trusted', async () => {
-    const [, upgrade = 'false'] = /`(helm upgrade etcd-guard .*?)`/.exec(readPage('docs/certificates.md')) ?? [];
+    const [, upgrade = 'false'] =
+      /`(helm upgrade etcd-guard .*?)`/.exec(readPage('docs/operate/certificates.md')) ?? [];
     const commands = REPLACE_CA.replaceAll(/kubectl apply -k DIRECTORY( --\S+)?/g, upgrade.replace('CHART', CHART));
     await expectNewCa(commands);
   });
@@ -145,8 +146,8 @@ describe('with Helm 4, on a release that Helm 3 has installed', { timeout: 300_0
   test('all webhooks trust a certificate of your own, and then a second CA too', async () => {
     await checkout.paste(OWN_CERTIFICATE);
     await expectTrusted('certificates/ca.crt');
-    await checkout.paste(readBlock('docs/certificates.md:new-ca'));
-    await checkout.paste(readBlock('docs/certificates.md:ca-bundle', { CHART, FILE: 'both-cas.crt' }));
+    await checkout.paste(readBlock('docs/operate/certificates.md:new-ca'));
+    await checkout.paste(readBlock('docs/operate/certificates.md:ca-bundle', { CHART, FILE: 'both-cas.crt' }));
     await expectTrusted('both-cas.crt');
   });
 });

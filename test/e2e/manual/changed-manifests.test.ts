@@ -30,7 +30,7 @@ const readImage = () => checkout.paste('kubectl get deployment etcd-guard -n etc
 async function undoRollout(): Promise<void> {
   const listImages = () => checkout.paste('kubectl get replicasets -n etcd-guard -o jsonpath={..image}');
   await expect.poll(listImages, POLL).toContain(':broken');
-  await checkout.paste(readBlock('docs/guard-down.md:undo-rollout'));
+  await checkout.paste(readBlock('docs/operate/guard-down.md:undo-rollout'));
   expect(await readImage()).toBe(IMAGE);
 }
 
@@ -63,7 +63,7 @@ test.each(HELM_MAJORS)(
 
 test("the kustomize patch sends the changes of one more kind to the locks' webhook", async () => {
   const kustomization = 'resources: [deploy/webhook]\ncomponents: [deploy/webhook/components/exclusive-locks]\n';
-  await checkout.write('kustomization.yaml', kustomization + readBlock('docs/locks.md:more-kinds-patch'));
+  await checkout.write('kustomization.yaml', kustomization + readBlock('docs/protect/locks.md:more-kinds-patch'));
   await checkout.paste('kubectl apply -k .; kubectl label namespace default etcd-guard.io/lock=enabled');
   const create = () => checkout.show('kubectl create cronjob report --image=none --schedule=@daily --dry-run=server');
   await expect.poll(create, POLL).toContain('failed calling webhook "locks.etcd-guard.io"');
@@ -72,7 +72,7 @@ test("the kustomize patch sends the changes of one more kind to the locks' webho
 });
 
 test('another match condition exempts a user from the fallback policy', async () => {
-  const value = parse(readInlineCode('docs/guard-down.md', '{name: not-'));
+  const value = parse(readInlineCode('docs/operate/guard-down.md', '{name: not-'));
   const patch = stringify([{ op: 'add', path: '/spec/matchConditions/-', value }]);
   const kustomization = {
     resources: ['deploy/overlays/webhook/fail-open'],

@@ -29,7 +29,7 @@ const read = (object: string, path: string) =>
   checkout.paste(`kubectl get ${object} -n etcd-guard -o 'jsonpath={${path}}'`);
 
 async function setValues(...assignments: readonly string[]): Promise<void> {
-  const command = readBlock('docs/installation.md:set-value', { CHART });
+  const command = readBlock('docs/install/installation.md:set-value', { CHART });
   await checkout.paste(command.replace('KEY=VALUE', `'${assignments.join(',')}'`));
 }
 
@@ -44,9 +44,9 @@ test('the chart is installed under a CPU quota, and with a CRD that is managed s
 });
 
 test('locks work once their CRD is applied too', async () => {
-  await checkout.paste(readInlineCode('docs/locks.md', 'kubectl apply -f'));
-  await checkout.paste(readBlock('docs/locks.md:enable', { CHART, NAMESPACE: 'default' }));
-  await checkout.write('lock.yaml', readBlock('docs/locks.md:lock'));
+  await checkout.paste(readInlineCode('docs/protect/locks.md', 'kubectl apply -f'));
+  await checkout.paste(readBlock('docs/protect/locks.md:enable', { CHART, NAMESPACE: 'default' }));
+  await checkout.write('lock.yaml', readBlock('docs/protect/locks.md:lock'));
   await checkout.paste(`kubectl create configmap red
     kubectl label configmap red aura=red
     kubectl apply -f lock.yaml`);
@@ -56,10 +56,10 @@ test('locks work once their CRD is applied too', async () => {
 });
 
 test('the replicas start with more memory, a higher limit for auto-protect, and a variable for traces', async () => {
-  const [, flag] = /\[(.*)\]/.exec(readInlineCode('docs/auto-protect.md', 'extraArgs')) ?? [];
-  const variable = { name: readInlineCode('docs/observability.md', 'OTEL_TRACES_EXPORTER'), value: 'none' };
+  const [, flag] = /\[(.*)\]/.exec(readInlineCode('docs/protect/auto-protect.md', 'extraArgs')) ?? [];
+  const variable = { name: readInlineCode('docs/reference/observability.md', 'OTEL_TRACES_EXPORTER'), value: 'none' };
   await setValues(
-    readInlineCode('docs/performance.md', 'resources.requests.memory'),
+    readInlineCode('docs/reference/performance.md', 'resources.requests.memory'),
     `extraArgs[0]=${flag}`,
     `extraEnv[0].name=${variable.name},extraEnv[0].value=${variable.value}`,
   );
@@ -74,10 +74,10 @@ test('the replicas start with more memory, a higher limit for auto-protect, and 
 });
 
 test('another scraper replaces Prometheus in the NetworkPolicy, and the dashboard is a ConfigMap', async () => {
-  const peers = readInlineCode('docs/metrics.md', 'networkPolicy.metricsFrom');
+  const peers = readInlineCode('docs/operate/metrics.md', 'networkPolicy.metricsFrom');
   await setValues(
     `${peers}[0].podSelector.matchLabels.app=alloy`,
-    readInlineCode('docs/metrics.md', 'dashboard.enabled'),
+    readInlineCode('docs/operate/metrics.md', 'dashboard.enabled'),
   );
   expect(JSON.parse(await read('networkpolicy/etcd-guard', '.spec.ingress[1].from'))).toEqual([
     { podSelector: { matchLabels: { app: 'alloy' } } },
@@ -104,10 +104,10 @@ async function listAllowedDuringOutage(): Promise<readonly string[]> {
   return allowed;
 }
 
-test('while etcd-guard is down, each value that fails open allows what docs/guard-down.md says', async () => {
+test('while etcd-guard is down, each value that fails open allows what docs/operate/guard-down.md says', async () => {
   await checkout.paste('kubectl label namespace default --overwrite etcd-guard.io/protect=enabled');
-  await setValues(readInlineCode('docs/guard-down.md', 'webhook.evictionFailurePolicy'));
+  await setValues(readInlineCode('docs/operate/guard-down.md', 'webhook.evictionFailurePolicy'));
   expect(await listAllowedDuringOutage()).toEqual(['eviction']);
-  await setValues(readInlineCode('docs/guard-down.md', 'webhook.failurePolicy'));
+  await setValues(readInlineCode('docs/operate/guard-down.md', 'webhook.failurePolicy'));
   expect(await listAllowedDuringOutage()).toEqual(['eviction', 'pod', 'pvc']);
 });

@@ -1,4 +1,4 @@
-// Follows "Client certificates for reviews" in docs/security.md. A temporary directory stands for /etc.
+// Follows "Client certificates for reviews" in docs/operate/security.md. A temporary directory stands for /etc.
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, inject, onTestFinished, test } from 'vitest';
@@ -16,7 +16,7 @@ import { findHelmBinary } from '../../harness/programs/helm.ts';
 import { requireBinary } from '../../harness/programs/require-binary.ts';
 
 const POLL = { timeout: 90_000, interval: 500 };
-const CLIENT_CA = readBlock('docs/security.md:client-ca');
+const CLIENT_CA = readBlock('docs/operate/security.md:client-ca');
 
 /** Starts a replica with the Deployment's arguments and its ConfigMap. `reviews` is its address for reviews. */
 async function startReplica(api: KubeApiserver, checkout: Checkout, reviews: string): Promise<ManagedProcess> {
@@ -101,10 +101,10 @@ test.each(Object.entries(INSTALLERS))(
     await upgrade(true);
 
     const relocate = (text: string): string => text.replaceAll('/etc/', `${checkout.path}/etc/`);
-    await writeFile(configuration, relocate(readBlock('docs/security.md:admission-configuration')));
+    await writeFile(configuration, relocate(readBlock('docs/operate/security.md:admission-configuration')));
     await checkout.write(
       'etc/kubernetes/webhooks.kubeconfig',
-      relocate(readBlock('docs/security.md:webhooks-kubeconfig')),
+      relocate(readBlock('docs/operate/security.md:webhooks-kubeconfig')),
     );
     const mountAndRestart = async (): Promise<void> => {
       await checkout.paste('mkdir -p etc/kubernetes/pki && cp webhooks.crt webhooks.key etc/kubernetes/pki');

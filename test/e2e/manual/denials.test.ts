@@ -9,7 +9,7 @@ import { allocateAddresses } from '../../harness/kubernetes/pod-processes.ts';
 import { until } from '../../harness/processes/until.ts';
 import { MISSING_IMAGE, TemplatedEtcd, type Template } from '../../harness/workloads/templated-etcd.ts';
 
-// Follows denials to the end of their repairs, with the commands that they and docs/refused.md print.
+// Follows denials to the end of their repairs, with the commands that they and docs/operate/refused.md print.
 
 const POLL = { timeout: 90_000, interval: 300 };
 const ONLY_MEMBER: Template = { replicas: 1, volumes: 'emptyDirs' };
@@ -68,9 +68,9 @@ function listPrintedCommands(denial: string): readonly string[] {
   return denial.match(/(?<=^ {2}).+/gm) ?? [];
 }
 
-/** Returns the command in the text of docs/refused.md that matches, with its placeholders filled in. */
+/** Returns the command in the text of docs/operate/refused.md that matches, with its placeholders filled in. */
 function readInlineCommand(pattern: RegExp, values: Readonly<Record<string, string>> = {}): string {
-  const commands = readPage('docs/refused.md').match(/(?<=`)(?:kubectl|etcdctl) [^`\n]+(?=`)/g) ?? [];
+  const commands = readPage('docs/operate/refused.md').match(/(?<=`)(?:kubectl|etcdctl) [^`\n]+(?=`)/g) ?? [];
   const command = commands.find((one) => pattern.test(one));
   if (command === undefined) throw new Error(`no command matches ${pattern}`);
   return fillIn(command, { NS: etcd.namespace, NAME: 'etcd', NODE: etcd.namespace, ...values });
@@ -222,11 +222,11 @@ test("break-glass deletes a member's PVC, which stays Terminating until its pod 
   const readUid = () => kubectl('get pvc data-etcd-2 --ignore-not-found -o jsonpath={.metadata.uid}');
   const uid = await readUid();
   await waitForDenial('pvc data-etcd-2', 'Reason: DataInUse');
-  await run(readBlock('docs/overrides.md:break-glass', names).replace('pod POD', `pvc ${names.PVC}`));
-  await run(readBlock('docs/overrides.md:delete-overridden-pvc', names));
+  await run(readBlock('docs/operate/overrides.md:break-glass', names).replace('pod POD', `pvc ${names.PVC}`));
+  await run(readBlock('docs/operate/overrides.md:delete-overridden-pvc', names));
   expect(await kubectl('get pvc data-etcd-2')).toContain('Terminating');
 
-  await run(readBlock('docs/overrides.md:break-glass', { ...names, POD: 'etcd-2' }));
+  await run(readBlock('docs/operate/overrides.md:break-glass', { ...names, POD: 'etcd-2' }));
   await kubectl('delete pod etcd-2 --wait=false');
   await expect.poll(readUid, POLL).not.toBe(uid);
 }, 300_000);
@@ -253,7 +253,7 @@ test('deleting an ExclusiveLock ends its denials', async () => {
   await expect.poll(() => tryDelete('pod etcd-0'), POLL).toBe('');
 }, 300_000);
 
-test('the other commands of docs/refused.md do what the page says', async () => {
+test('the other commands of docs/operate/refused.md do what the page says', async () => {
   await install('refused', THREE_MEMBERS);
   await waitForGuard({ spec: { policy: { quorum: 'Enforce' } } });
   const readUid = (pod: string) => kubectl(`get pod ${pod} -o jsonpath={.metadata.uid}`);
@@ -261,7 +261,7 @@ test('the other commands of docs/refused.md do what the page says', async () => 
   const leaderUid = await readUid(leader);
 
   expect(await tryDelete(`pod ${leader}`)).toContain('Reason: LeaderProtected');
-  await run(readBlock('docs/refused.md:handoff-and-delete', { POD: leader, NS: 'refused' }));
+  await run(readBlock('docs/operate/refused.md:handoff-and-delete', { POD: leader, NS: 'refused' }));
   await expect.poll(() => readUid(leader), POLL).not.toBe(leaderUid);
 
   await run(readInlineCommand(/etcd-guard wait/, { POD: leader }));

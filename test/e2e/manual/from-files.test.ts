@@ -7,7 +7,7 @@ import { startGuard } from '../../harness/guard/guard-process.ts';
 import { createTemporaryDirectory } from '../../harness/processes/reaper.ts';
 import { findLoginEtcd } from '../../harness/programs/login-etcd.ts';
 
-test('the file of docs/etcdguard.md reaches an etcd cluster with client certificates and a password', async () => {
+test('the file of docs/reference/etcdguard.md reaches an etcd cluster with client certificates and a password', async () => {
   const auth = { username: 'root', password: 'secret' };
   const etcd = await startEtcdCluster({
     clientCertAuth: true,
@@ -24,7 +24,7 @@ test('the file of docs/etcdguard.md reaches an etcd cluster with client certific
   }
   for (const [name, text] of Object.entries(auth)) await writeFile(join(directory.path, name), `${text}\n`);
 
-  const guards = readBlock('docs/etcdguard.md:file')
+  const guards = readBlock('docs/reference/etcdguard.md:file')
     .replaceAll('/etc/etcd-guard', directory.path)
     .replaceAll(/(etcd-\d): \S+/g, (_, pod: string) => `${pod}: ${etcd.member(pod).address}`);
   const guard = await startGuard({ program: inject('program'), guards, selfSigned: true });

@@ -27,7 +27,7 @@ const VALUES = {
   REGISTRY,
   USER: 'alice',
 };
-const INSTALLATION = 'docs/installation.md';
+const INSTALLATION = 'docs/install/installation.md';
 const CLAIMS = ['data-etcd-0', 'data-etcd-1', 'data-etcd-2'];
 const SETS_PATH = '/apis/apps/v1/namespaces/default/statefulsets';
 const CLAIMS_PATH = '/api/v1/namespaces/default/persistentvolumeclaims';
@@ -53,17 +53,17 @@ function addFlags(command: string, page: string, ...starts: readonly string[]): 
   return [command.trim(), ...starts.map((start) => readInlineCode(page, start, VALUES))].join(' ');
 }
 
-const readStatus = () => checkout.paste(readBlock('docs/audit-mode.md:status'));
+const readStatus = () => checkout.paste(readBlock('docs/install/audit-mode.md:status'));
 
 async function waitForHealth(): Promise<void> {
   await expect.poll(() => admin.get(GUARD_PATH), POLL).toHaveProperty('status.health', '3/3');
 }
 
-describe('the README and docs/installation.md, in sequence', { timeout: MINUTES_MS }, () => {
+describe('the README and docs/install/installation.md, in sequence', { timeout: MINUTES_MS }, () => {
   test('install with a pull secret, for nodes of one architecture', async () => {
-    await checkout.paste(readBlock('docs/installation.md:pull-secret', VALUES));
+    await checkout.paste(readBlock('docs/install/installation.md:pull-secret', VALUES));
     const flags = ["--set 'imagePullSecrets", "--set 'nodeSelector"];
-    await checkout.paste(addFlags(readBlock('docs/installation.md:install', VALUES), INSTALLATION, ...flags));
+    await checkout.paste(addFlags(readBlock('docs/install/installation.md:install', VALUES), INSTALLATION, ...flags));
     expect(await cluster.readPodSpec()).toMatchObject({
       image: IMAGE,
       imagePullSecrets: [{ name: 'registry' }],
@@ -83,24 +83,26 @@ describe('the README and docs/installation.md, in sequence', { timeout: MINUTES_
     expect(stdout).toMatch(/^default\/etcd +etcd-0 +3\/3 +2 +1 +Enforce$/m);
     expect(stderr).toContain('denied the request: etcd-0 leads etcd cluster default/etcd');
 
-    const [heading = ''] = readShownOutput('docs/installation.md:status').split('\n');
-    const status = await checkout.paste(readBlock('docs/installation.md:status'));
+    const [heading = ''] = readShownOutput('docs/install/installation.md:status').split('\n');
+    const status = await checkout.paste(readBlock('docs/install/installation.md:status'));
     expect(status.split('\n')[0]?.split(/ +/)).toEqual(heading.split(/ +/));
-    const dryRun = await checkout.attempt(readBlock('docs/installation.md:dry-run', VALUES));
-    const shown = readShownOutput('docs/installation.md:dry-run').replace('etcd/etcd', 'default/etcd');
+    const dryRun = await checkout.attempt(readBlock('docs/install/installation.md:dry-run', VALUES));
+    const shown = readShownOutput('docs/install/installation.md:dry-run').replace('etcd/etcd', 'default/etcd');
     expect(findMissingLines(shown, dryRun.stderr)).toEqual([]);
   });
 
   test("init warns of what its manifests would change about auto-protect's EtcdGuard", async () => {
-    const { stderr } = await checkout.attempt(readBlock('docs/installation.md:print-guard', VALUES));
+    const { stderr } = await checkout.attempt(readBlock('docs/install/installation.md:print-guard', VALUES));
     expect(stderr).toContain('etcd-guard.io/protect from auto to enabled');
     expect(stderr).toContain('policy.shutdown of EtcdGuard etcd from Allow to Deny');
   });
 
   test('add a PodDisruptionBudget that allows one disruption', async () => {
-    expect(await checkout.paste(readBlock('docs/installation.md:list-pdbs', VALUES))).toBe('');
-    await checkout.paste(readBlock('docs/installation.md:create-pdb', { ...VALUES, KEY: 'app', VALUE: 'etcd' }));
-    const check = readInlineCode('docs/installation.md', 'kubectl get pdb etcd', VALUES);
+    expect(await checkout.paste(readBlock('docs/install/installation.md:list-pdbs', VALUES))).toBe('');
+    await checkout.paste(
+      readBlock('docs/install/installation.md:create-pdb', { ...VALUES, KEY: 'app', VALUE: 'etcd' }),
+    );
+    const check = readInlineCode('docs/install/installation.md', 'kubectl get pdb etcd', VALUES);
     await expect.poll(() => checkout.paste(check), POLL).toMatch(/^etcd +N\/A +1 +1 /m);
   });
 
@@ -112,16 +114,16 @@ describe('the README and docs/installation.md, in sequence', { timeout: MINUTES_
     await expect.poll(tryDeletion, POLL).toContain('denied');
     for (const name of CLAIMS) await admin.patch(`${CLAIMS_PATH}/${name}`, { metadata: { ownerReferences } });
     await admin.delete(`${SETS_PATH}/owner`);
-    const listGuards = () => checkout.paste(readBlock('docs/overrides.md:list-guards'));
+    const listGuards = () => checkout.paste(readBlock('docs/operate/overrides.md:list-guards'));
     await expect.poll(listGuards, POLL).toContain('ClaimOwnerDeleted');
 
-    const keep = readBlock('docs/overrides.md:keep-pvcs', VALUES).replace('PVC...', CLAIMS.join(' '));
-    const description = await checkout.paste(readInlineCode('docs/overrides.md', 'kubectl describe', VALUES));
+    const keep = readBlock('docs/operate/overrides.md:keep-pvcs', VALUES).replace('PVC...', CLAIMS.join(' '));
+    const description = await checkout.paste(readInlineCode('docs/operate/overrides.md', 'kubectl describe', VALUES));
     const [printed = ''] = /kubectl patch pvc [^`]*/.exec(description) ?? [];
     expect(printed.split(' ').toSorted()).toEqual(keep.trim().split(' ').toSorted());
     await checkout.paste(keep);
-    const { stdout, stderr } = await checkout.attempt(readBlock('docs/uninstall.md:uninstall'));
-    expect(stdout + stderr).toContain(readShownOutput('docs/uninstall.md:uninstall'));
+    const { stdout, stderr } = await checkout.attempt(readBlock('docs/install/uninstall.md:uninstall'));
+    expect(stdout + stderr).toContain(readShownOutput('docs/install/uninstall.md:uninstall'));
     await cluster.waitForProtection('none');
     const claims = (await admin.list(CLAIMS_PATH)).map(({ metadata }) => metadata);
     expect(claims.map(({ name }) => name)).toEqual(CLAIMS);
@@ -130,43 +132,45 @@ describe('the README and docs/installation.md, in sequence', { timeout: MINUTES_
   });
 });
 
-describe('docs/audit-mode.md, in sequence', { timeout: MINUTES_MS }, () => {
-  const PAGE = 'docs/audit-mode.md';
+describe('docs/install/audit-mode.md, in sequence', { timeout: MINUTES_MS }, () => {
+  const PAGE = 'docs/install/audit-mode.md';
 
   test('start the trial', async () => {
-    const install = addFlags(readBlock('docs/audit-mode.md:install', VALUES), PAGE, '--set image.repository');
+    const install = addFlags(readBlock('docs/install/audit-mode.md:install', VALUES), PAGE, '--set image.repository');
     await checkout.paste(addFlags(install, INSTALLATION, '--set autoProtect.secrets', "--set 'imagePullSecrets"));
     expect(await cluster.readPodSpec()).toMatchObject({ image: IMAGE, imagePullSecrets: [{ name: 'registry' }] });
     await expect.poll(readStatus, POLL).toContain('default/etcd: The trial has recorded');
     await cluster.waitForProtection('reported');
-    const { exitCode, stderr } = await checkout.attempt(readBlock('docs/audit-mode.md:dry-run', VALUES));
+    const { exitCode, stderr } = await checkout.attempt(readBlock('docs/install/audit-mode.md:dry-run', VALUES));
     expect(exitCode).toBe(0);
-    expect(findMissingLines(readShownOutput('docs/audit-mode.md:dry-run').split('\n')[0] ?? '', stderr)).toEqual([]);
+    expect(
+      findMissingLines(readShownOutput('docs/install/audit-mode.md:dry-run').split('\n')[0] ?? '', stderr),
+    ).toEqual([]);
   });
 
   test('switch to enforcing, and remove the report', async () => {
-    await checkout.paste(readBlock('docs/audit-mode.md:enforce', VALUES));
+    await checkout.paste(readBlock('docs/install/audit-mode.md:enforce', VALUES));
     await cluster.waitForProtection('denied');
     await expect.poll(() => checkout.paste('kubectl get etcdguards -A'), POLL).toContain('Enforce');
     expect(await readStatus()).toContain('default/etcd: The trial');
-    await checkout.paste(readBlock('docs/audit-mode.md:remove-report', VALUES));
+    await checkout.paste(readBlock('docs/install/audit-mode.md:remove-report', VALUES));
     expect(await readStatus()).not.toContain('The trial');
   });
 
   test('switch back, and end the trial without enforcing', async () => {
-    await checkout.paste(readBlock('docs/audit-mode.md:audit', VALUES));
+    await checkout.paste(readBlock('docs/install/audit-mode.md:audit', VALUES));
     await cluster.waitForProtection('reported');
     expect(await checkout.paste(readInlineCode(INSTALLATION, 'helm get values'))).toContain('mode: audit');
-    const getValues = readInlineCode('docs/upgrading.md', 'helm get values', { REVISION: '2' });
+    const getValues = readInlineCode('docs/install/upgrading.md', 'helm get values', { REVISION: '2' });
     expect(await checkout.paste(getValues)).toContain('mode: enforce');
-    await checkout.paste(readBlock('docs/uninstall.md:uninstall'));
+    await checkout.paste(readBlock('docs/install/uninstall.md:uninstall'));
     await cluster.waitForProtection('none');
     expect(await checkout.paste('kubectl get namespaces,crds -o name')).not.toContain('etcd-guard');
   });
 });
 
 describe('other ways to install the chart', { timeout: MINUTES_MS }, () => {
-  afterEach(() => checkout.paste(readBlock('docs/uninstall.md:uninstall')), MINUTES_MS);
+  afterEach(() => checkout.paste(readBlock('docs/install/uninstall.md:uninstall')), MINUTES_MS);
 
   test("the README's commands for kind, without deletion protection", async () => {
     // The harness has the image already.
@@ -179,10 +183,10 @@ describe('other ways to install the chart', { timeout: MINUTES_MS }, () => {
     expect(settings['spec.policy.deletionProtection']).not.toBe(true);
   });
 
-  test('the values of docs/gitops.md, rendered without a cluster as by Argo CD, are the recommended ones', async () => {
-    await checkout.write('values.yaml', readBlock('docs/gitops.md:values', VALUES));
-    await checkout.paste(readBlock('docs/installation.md:install', VALUES));
-    const etcdOnly = readInlineCode('docs/gitops.md', 'webhook.etcdOnly');
+  test('the values of docs/install/gitops.md, rendered without a cluster as by Argo CD, are the recommended ones', async () => {
+    await checkout.write('values.yaml', readBlock('docs/install/gitops.md:values', VALUES));
+    await checkout.paste(readBlock('docs/install/installation.md:install', VALUES));
+    const etcdOnly = readInlineCode('docs/install/gitops.md', 'webhook.etcdOnly');
     const render = `helm template etcd-guard deploy/chart -n etcd-guard -f values.yaml --set ${etcdOnly}`;
     const capabilities = '--kube-version 1.34.0 --api-versions etcd-guard.io/v1alpha1';
     const diff = await checkout.attempt(`${render} ${capabilities} | kubectl diff -f -`);
@@ -193,7 +197,7 @@ describe('other ways to install the chart', { timeout: MINUTES_MS }, () => {
     const PAGE = 'docs/install/platforms.md';
     const values = ['replicaCount', 'webhook.port=10260'].map((start) => `--set ${readInlineCode(PAGE, start)}`);
     const install = addFlags(
-      readBlock('docs/installation.md:install', VALUES),
+      readBlock('docs/install/installation.md:install', VALUES),
       PAGE,
       '--set-string',
       "--set 'nodeSelector",
@@ -210,7 +214,9 @@ describe('other ways to install the chart', { timeout: MINUTES_MS }, () => {
     await checkout.paste('kubectl create namespace etcd-guard');
     await checkout.paste('kubectl label namespace etcd-guard pod-security.kubernetes.io/enforce=baseline');
     await checkout.paste(readInlineCode('docs/install/platforms.md', 'kubectl label namespace'));
-    await checkout.paste(`${readBlock('docs/installation.md:install', VALUES).trim()} --set hostNetwork.enabled=true`);
+    await checkout.paste(
+      `${readBlock('docs/install/installation.md:install', VALUES).trim()} --set hostNetwork.enabled=true`,
+    );
     await cluster.waitForProtection('denied');
     expect(await cluster.readPodSpec()).toMatchObject({ hostNetwork: true });
   });

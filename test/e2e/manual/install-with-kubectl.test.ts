@@ -51,7 +51,7 @@ async function expectRunning(image: string, protection: Protection): Promise<voi
 }
 
 const readNodeSelector = async () => (await cluster.readPodSpec())['nodeSelector'];
-const protect = (checkout: Checkout) => checkout.paste(readBlock('docs/installation.md:apply-guard', { NS }));
+const protect = (checkout: Checkout) => checkout.paste(readBlock('docs/install/installation.md:apply-guard', { NS }));
 
 /** Edits the component as docs/install/kustomize.md says for a registry without a password. */
 function setRegistry(checkout: Checkout): Promise<void> {
@@ -62,21 +62,23 @@ function setRegistry(checkout: Checkout): Promise<void> {
 
 describe('with kubectl', { timeout: MINUTES_MS }, () => {
   test('the core protects nothing until the manifests of init are applied, and is removed without the script', async () => {
-    await current.paste(readBlock('docs/installation.md:install-core'));
-    const printed = await current.attempt(readBlock('docs/installation.md:print-guard', { NS }));
+    await current.paste(readBlock('docs/install/installation.md:install-core'));
+    const printed = await current.attempt(readBlock('docs/install/installation.md:print-guard', { NS }));
     expect(printed).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('kind: EtcdGuard') });
-    expect(printed.stderr).toContain(readInlineCode('docs/installation.md', 'no permission'));
+    expect(printed.stderr).toContain(readInlineCode('docs/install/installation.md', 'no permission'));
     await cluster.waitForProtection('none');
 
     await protect(current);
     await expectRunning(`etcd-guard:${packageJson.version}`, 'denied');
-    expect(await current.paste(readBlock('docs/installation.md:status'))).toMatch(/^default\/etcd +etcd-0 +3\/3 /m);
+    expect(await current.paste(readBlock('docs/install/installation.md:status'))).toMatch(
+      /^default\/etcd +etcd-0 +3\/3 /m,
+    );
 
     await current.write('local/kustomization.yaml', readBlock('docs/install/kustomize.md:kustomization'));
     expect(await current.paste('kubectl kustomize local')).toBe(await current.paste('kubectl kustomize deploy'));
 
-    await current.paste(readBlock('docs/guard-down.md:switch-off'));
-    await current.paste(`${readInlineCode('docs/uninstall.md', 'kubectl delete')} deploy`);
+    await current.paste(readBlock('docs/operate/guard-down.md:switch-off'));
+    await current.paste(`${readInlineCode('docs/install/uninstall.md', 'kubectl delete')} deploy`);
     await cluster.waitForProtection('none');
     const types = 'namespaces,crds,clusterroles,validatingwebhookconfigurations,validatingadmissionpolicies';
     expect(await current.paste(`kubectl get ${types} -o name`)).not.toContain('etcd-guard');
@@ -97,8 +99,8 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
 
     const tryToDeleteGuard = () => old.attempt('kubectl delete etcdguard etcd --dry-run=server');
     await expect.poll(tryToDeleteGuard, POLL).toMatchObject({ exitCode: 1 });
-    await old.paste(readBlock('docs/audit-mode.md:kustomize-audit', values));
-    await old.paste(readBlock('docs/audit-mode.md:delete-policy'));
+    await old.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', values));
+    await old.paste(readBlock('docs/install/audit-mode.md:delete-policy'));
     await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'reported');
     await expect.poll(tryToDeleteGuard, POLL).toMatchObject({ exitCode: 0 });
 
@@ -107,64 +109,68 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     await current.edit(`${PRIVATE_REGISTRY}/kustomization.yaml`, (text) =>
       text.replace(`newTag: ${packageJson.version}`, `newTag: ${NEW_TAG}`),
     );
-    await current.paste(readBlock('docs/audit-mode.md:kustomize-audit', values));
+    await current.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', values));
     await expectRunning(`${REGISTRY}/etcd-guard:${NEW_TAG}`, 'reported');
     expect(await readNodeSelector()).toEqual({ 'kubernetes.io/os': 'linux' });
 
-    await current.paste(readBlock('docs/audit-mode.md:kustomize-enforce', values));
+    await current.paste(readBlock('docs/install/audit-mode.md:kustomize-enforce', values));
     await expectRunning(`${REGISTRY}/etcd-guard:${NEW_TAG}`, 'denied');
     await expect.poll(tryToDeleteGuard, POLL).toMatchObject({ exitCode: 1 });
 
-    await old.paste(readBlock('docs/upgrading.md:apply', values));
+    await old.paste(readBlock('docs/install/upgrading.md:apply', values));
     await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'denied');
     expect(await readNodeSelector()).toEqual(releasedSelector);
     expect(await cluster.guard.api.admin.get(GUARD_PATH)).toHaveProperty('metadata.uid', uid);
   });
 
   test('a trial without a kustomization keeps the new image through the switches after an upgrade', async () => {
-    await old.paste(readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'deploy' }));
+    await old.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: 'deploy' }));
     await protect(old);
     await expectRunning(`etcd-guard:${RELEASED_TAG}`, 'reported');
 
     const values = { BASE: 'deploy', DIRECTORY: 'local' };
-    await current.paste(`tag=${NEW_TAG}\n${readBlock('docs/upgrading.md:write-kustomization', values)}`);
-    await current.paste(readBlock('docs/audit-mode.md:kustomize-audit', values));
+    await current.paste(`tag=${NEW_TAG}\n${readBlock('docs/install/upgrading.md:write-kustomization', values)}`);
+    await current.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', values));
     await expectRunning(`etcd-guard:${NEW_TAG}`, 'reported');
-    await current.paste(readBlock('docs/audit-mode.md:kustomize-enforce', values));
+    await current.paste(readBlock('docs/install/audit-mode.md:kustomize-enforce', values));
     await expectRunning(`etcd-guard:${NEW_TAG}`, 'denied');
-    await current.paste(readBlock('docs/audit-mode.md:kustomize-audit', values));
+    await current.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', values));
     await expectRunning(`etcd-guard:${NEW_TAG}`, 'reported');
 
-    await old.paste(readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'deploy' }));
+    await old.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: 'deploy' }));
     await expectRunning(`etcd-guard:${RELEASED_TAG}`, 'reported');
-    const replicaSets = await old.paste(readInlineCode('docs/upgrading.md', 'kubectl -n etcd-guard get replicasets'));
+    const replicaSets = await old.paste(
+      readInlineCode('docs/install/upgrading.md', 'kubectl -n etcd-guard get replicasets'),
+    );
     expect(replicaSets).toContain(`etcd-guard:${NEW_TAG}`);
 
     // The rollback in a new checkout of the old version.
-    await current.paste(readBlock('docs/upgrading.md:apply', values));
+    await current.paste(readBlock('docs/install/upgrading.md:apply', values));
     await expectRunning(`etcd-guard:${NEW_TAG}`, 'denied');
-    await old.paste(`tag=${RELEASED_TAG}\n${readBlock('docs/upgrading.md:write-kustomization', values)}`);
-    await old.paste(readBlock('docs/upgrading.md:apply', values));
+    await old.paste(`tag=${RELEASED_TAG}\n${readBlock('docs/install/upgrading.md:write-kustomization', values)}`);
+    await old.paste(readBlock('docs/install/upgrading.md:apply', values));
     await expectRunning(`etcd-guard:${RELEASED_TAG}`, 'denied');
   });
 
   test('a kustomization that contains the checkout can start a trial once it has its own directory', async () => {
     const example = readBlock('docs/install/kustomize.md:kustomization');
     await current.write('../kustomization.yaml', example.replaceAll('../', 'etcd-guard/'));
-    const { stderr } = await current.attempt(readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: '..' }));
-    expect(stderr).toContain(readInlineCode('docs/audit-mode.md', 'cycle'));
+    const { stderr } = await current.attempt(
+      readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: '..' }),
+    );
+    expect(stderr).toContain(readInlineCode('docs/install/audit-mode.md', 'cycle'));
     expect(await current.paste('kubectl get namespaces,crds -o name')).not.toContain('etcd-guard');
 
     await current.paste('rm ../kustomization.yaml');
-    const images = readInlineCode('docs/upgrading.md', 'images:', { TAG: NEW_TAG });
+    const images = readInlineCode('docs/install/upgrading.md', 'images:', { TAG: NEW_TAG });
     await current.write('../mine/kustomization.yaml', example.replaceAll('../', '../etcd-guard/') + images);
-    await current.paste(readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: '../mine' }));
+    await current.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: '../mine' }));
     await protect(current);
     await expectRunning(`etcd-guard:${NEW_TAG}`, 'reported');
   });
 
-  test('the line of docs/gitops.md sets the registry in deploy', async () => {
-    const images = readInlineCode('docs/gitops.md', 'images:', { REGISTRY });
+  test('the line of docs/install/gitops.md sets the registry in deploy', async () => {
+    const images = readInlineCode('docs/install/gitops.md', 'images:', { REGISTRY });
     await current.edit('deploy/kustomization.yaml', (text) => text + images);
     expect(await current.paste('kubectl kustomize deploy')).toContain(`${REGISTRY}/etcd-guard:${packageJson.version}`);
   });

@@ -41,7 +41,7 @@ async function install(kustomization: string): Promise<void> {
 }
 
 async function protect(): Promise<void> {
-  await checkout.paste(readBlock('docs/installation.md:apply-guard', { NS: 'default' }));
+  await checkout.paste(readBlock('docs/install/installation.md:apply-guard', { NS: 'default' }));
   await cluster.waitForProtection('denied');
 }
 
@@ -62,7 +62,7 @@ function formatPatch(target: object, patch: unknown): string {
 }
 
 test('the patches change the Deployment and the egress, and the annotation for AKS is set', async () => {
-  const { egress } = parse(readBlock('docs/security.md:egress'));
+  const { egress } = parse(readBlock('docs/operate/security.md:egress'));
   const policy = { kind: 'NetworkPolicy', metadata: { name: 'etcd-guard' }, spec: { egress } };
   await install(
     KUSTOMIZATION +
@@ -136,7 +136,7 @@ test('with another namespaceSelector and the same change to isSelected, the webh
 });
 
 test('without the permission to create Secrets, the empty Secret is filled, also after the CA is replaced', async () => {
-  const labels = parse(readInlineCode('docs/certificates.md', 'app.kubernetes.io/managed-by'));
+  const labels = parse(readInlineCode('docs/operate/certificates.md', 'app.kubernetes.io/managed-by'));
   const metadata = { name: 'etcd-guard-tls', namespace: 'etcd-guard', labels };
   await checkout.write('local/secret.yaml', stringify({ apiVersion: 'v1', kind: 'Secret', metadata }));
   const withhold = formatPatch({ kind: 'Role', name: 'etcd-guard-certificate' }, [{ op: 'remove', path: '/rules/1' }]);
@@ -146,13 +146,13 @@ test('without the permission to create Secrets, the empty Secret is filled, also
   await protect();
 
   const first = await readCa();
-  await checkout.paste(readBlock('docs/certificates.md:replace-ca', { DIRECTORY: 'local' }));
+  await checkout.paste(readBlock('docs/operate/certificates.md:replace-ca', { DIRECTORY: 'local' }));
   await cluster.waitForProtection('denied');
   expect(await readCa()).not.toBe(first);
 });
 
 test("with their conditions, locks allow the namespace controller's deletions during an outage", async () => {
-  const name = readInlineCode('docs/locks.md', 'exclusive-locks-conditions');
+  const name = readInlineCode('docs/protect/locks.md', 'exclusive-locks-conditions');
   const components = ['exclusive-locks', name].map((component) => `../${COMPONENTS}/${component}`);
   await install(stringify({ resources: ['../deploy/webhook'], components }));
   await checkout.paste(`kubectl create configmap settings

@@ -1,4 +1,4 @@
-// Runs the commands of docs/metrics.md that set up the Prometheus operator's objects.
+// Runs the commands of docs/operate/metrics.md that set up the Prometheus operator's objects.
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock } from '../../harness/docs/blocks.ts';
@@ -41,7 +41,7 @@ beforeAll(async () => {
     metadata: { name: 'main' },
     spec: { podMonitorSelector: { matchLabels: { release: 'stack' } } },
   });
-  await checkout.paste(readBlock('docs/metrics.md:runbook-urls'));
+  await checkout.paste(readBlock('docs/operate/metrics.md:runbook-urls'));
 }, 180_000);
 
 afterAll(async () => {
@@ -50,7 +50,7 @@ afterAll(async () => {
 });
 
 async function findRelease(): Promise<string> {
-  return (await checkout.paste(readBlock('docs/metrics.md:release-name'))).split(/\s+/).at(-1) ?? '';
+  return (await checkout.paste(readBlock('docs/operate/metrics.md:release-name'))).split(/\s+/).at(-1) ?? '';
 }
 
 /** Returns the objects that this Prometheus selects, as compact JSON. */
@@ -63,7 +63,7 @@ async function readSelected(): Promise<string> {
 
 test('with Helm, Prometheus selects the renamed job and rules that link to their runbooks', MINUTES, async () => {
   await checkout.paste(readBlock('docs/tutorial.md:install'));
-  await checkout.paste(readBlock('docs/metrics.md:monitoring', { RELEASE: await findRelease() }));
+  await checkout.paste(readBlock('docs/operate/metrics.md:monitoring', { RELEASE: await findRelease() }));
   const selected = await readSelected();
   expect(selected).toContain('"replacement":"quorum-guard"');
   expect(selected).toContain(RUNBOOK);
@@ -73,7 +73,7 @@ test('with Helm, Prometheus selects the renamed job and rules that link to their
 });
 
 test('with kustomize, Prometheus selects the same', MINUTES, async () => {
-  const additions = readBlock('docs/metrics.md:monitoring-components', { RELEASE: await findRelease() });
+  const additions = readBlock('docs/operate/metrics.md:monitoring-components', { RELEASE: await findRelease() });
   await checkout.write('local/kustomization.yaml', `resources: [../deploy]\n${additions}`);
   await checkout.paste('kubectl apply -k local');
   const selected = await readSelected();
@@ -82,19 +82,19 @@ test('with kustomize, Prometheus selects the same', MINUTES, async () => {
 });
 
 test('after the switch to audit mode, the alert rules stay until they are deleted', MINUTES, async () => {
-  await checkout.paste(readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' }));
+  await checkout.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' }));
   expect(await readSelected()).toContain(RUNBOOK);
-  await checkout.paste(readInlineCode('docs/audit-mode.md', 'kubectl delete prometheusrule'));
+  await checkout.paste(readInlineCode('docs/install/audit-mode.md', 'kubectl delete prometheusrule'));
   expect(await readSelected()).not.toContain(RUNBOOK);
-  await checkout.paste(readBlock('docs/audit-mode.md:kustomize-enforce', { DIRECTORY: 'local' }));
+  await checkout.paste(readBlock('docs/install/audit-mode.md:kustomize-enforce', { DIRECTORY: 'local' }));
   expect(await readSelected()).toContain(RUNBOOK);
 });
 
-test("the components of docs/security.md give the PodMonitor the metrics port's token", MINUTES, async () => {
-  await checkout.paste(readBlock('docs/security.md:metrics-secrets'));
+test("the components of docs/operate/security.md give the PodMonitor the metrics port's token", MINUTES, async () => {
+  await checkout.paste(readBlock('docs/operate/security.md:metrics-secrets'));
   await checkout.write(
     'local/kustomization.yaml',
-    `resources: [../deploy]\n${readBlock('docs/security.md:metrics-components')}`,
+    `resources: [../deploy]\n${readBlock('docs/operate/security.md:metrics-components')}`,
   );
   await checkout.paste('kubectl apply -k local');
   const secret = await checkout.paste(

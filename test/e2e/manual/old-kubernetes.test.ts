@@ -30,11 +30,11 @@ async function install(): Promise<void> {
 }
 
 test('locks are enabled without the component, and again after the next apply', async () => {
-  const enable = readBlock('docs/locks.md:enable-on-old-kubernetes');
+  const enable = readBlock('docs/protect/locks.md:enable-on-old-kubernetes');
   const tryDeletion = () => checkout.show('kubectl delete configmap red --dry-run=server');
   await install();
   await checkout.paste(enable);
-  await checkout.write('lock.yaml', readBlock('docs/locks.md:lock'));
+  await checkout.write('lock.yaml', readBlock('docs/protect/locks.md:lock'));
   await checkout.paste(`kubectl create configmap red
     kubectl label configmap red aura=red
     kubectl apply -f lock.yaml

@@ -33,8 +33,8 @@ test('a node is declared out of service, and gets its former taints back', async
   const taints = [{ key: 'dedicated', effect: 'NoSchedule' }];
   await api.apply({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'lost' }, spec: { taints } });
   const before = await listTaints();
-  await follow('docs/lost-quorum.md:taint');
+  await follow('docs/repair/lost-quorum.md:taint');
   expect(await listTaints()).toContain('node.kubernetes.io/out-of-service');
-  await follow('docs/lost-quorum.md:untaint');
+  await follow('docs/repair/lost-quorum.md:untaint');
   expect(await listTaints()).toEqual(before);
 });

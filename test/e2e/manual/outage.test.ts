@@ -28,7 +28,7 @@ beforeAll(async () => {
   checkout = await Checkout.create(cluster.api, { program: inject('program'), helm: await findHelmBinary() });
   await checkout.write(
     'values.yaml',
-    readBlock('docs/locks.md:more-kinds-values') + readBlock('docs/remove-etcd.md:downscaler'),
+    readBlock('docs/protect/locks.md:more-kinds-values') + readBlock('docs/operate/remove-etcd.md:downscaler'),
   );
   await checkout.paste(`helm install etcd-guard deploy/chart -n etcd-guard --create-namespace -f values.yaml \
     --set=autoProtect.enabled=true,${FAIL_FOR_ETCD},injection.enabled=true,roleFloor.enabled=true`);
@@ -42,7 +42,8 @@ afterAll(async () => {
 });
 
 const tryChange = () => checkout.show('kubectl annotate cronjob report -n locked a=b --dry-run=server');
-const tryDeletion = (NS: string, POD: string) => checkout.show(readBlock('docs/guard-down.md:dry-run', { NS, POD }));
+const tryDeletion = (NS: string, POD: string) =>
+  checkout.show(readBlock('docs/operate/guard-down.md:dry-run', { NS, POD }));
 const follow = (id: BlockId, values: Readonly<Record<string, string>> = {}) => checkout.paste(readBlock(id, values));
 
 function runNothing(): Promise<RunningPod> {
@@ -109,7 +110,7 @@ describe('locks', () => {
 
   test("cover a kind from the chart's values, until the lock is deleted", async () => {
     await lock('cronjobs.batch');
-    await checkout.paste(readInlineCode('docs/locks.md', 'kubectl delete exclusivelock', names));
+    await checkout.paste(readInlineCode('docs/protect/locks.md', 'kubectl delete exclusivelock', names));
     await expect.poll(tryChange, POLL).toContain('annotated');
   });
 
@@ -118,7 +119,7 @@ describe('locks', () => {
     await expect(checkout.paste('kubectl delete exclusivelock red -n locked')).rejects.toThrow(
       'denied by ExclusiveLock',
     );
-    await follow('docs/locks.md:remove-own-lock', names);
+    await follow('docs/protect/locks.md:remove-own-lock', names);
     expect(await checkout.paste('kubectl get exclusivelocks -n locked -o name')).toBe('');
     expect(await checkout.paste('kubectl get namespaces -l etcd-guard.io/lock=enabled -o name')).toBe(
       'namespace/locked',
@@ -155,19 +156,19 @@ describe('locks', () => {
     const listEvents = () => checkout.paste('kubectl get events -n locked --field-selector reason=FailedDelete');
     await expect.poll(listEvents, POLL).toContain('denied by ExclusiveLock');
 
-    await applyLock([parse(readInlineCode('docs/locks.md', '{kind: ServiceAccount'))]);
+    await applyLock([parse(readInlineCode('docs/protect/locks.md', '{kind: ServiceAccount'))]);
     expect(await waitForRollout()).toContain('1 new pods have been updated');
   });
 
   test('are all disabled without their webhook configuration', async () => {
     await lock('cronjobs.batch');
-    await follow('docs/locks.md:disable-all');
+    await follow('docs/protect/locks.md:disable-all');
     await expect.poll(tryChange, POLL).toContain('annotated');
   });
 });
 
-const readGate = () => follow('docs/injection.md:read-gate');
-const listInjected = () => checkout.paste(readInlineCode('docs/injection.md', 'kubectl get pods'));
+const readGate = () => follow('docs/protect/injection.md:read-gate');
+const listInjected = () => checkout.paste(readInlineCode('docs/protect/injection.md', 'kubectl get pods'));
 
 test('injection gives a restarted pod what the EtcdGuard lists', async () => {
   await createNamespace('etcd', { 'etcd-guard.io/protect': 'enabled' });
@@ -181,13 +182,13 @@ test('injection gives a restarted pod what the EtcdGuard lists', async () => {
   await cluster.api.apply({ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata, spec });
   await expect.poll(listInjected, POLL).toMatch(/etcd-0 +1\/1 +Running +0 +\w+ *$/);
 
-  await checkout.write('guard.yaml', readBlock('docs/injection.md:guard'));
+  await checkout.write('guard.yaml', readBlock('docs/protect/injection.md:guard'));
   await checkout.paste('kubectl apply -f guard.yaml');
   // No etcd runs in the pod, so etcd-guard can't check its deletion.
   await checkout.paste(
     `kubectl patch etcdguard etcd -n etcd --type=merge -p '{"spec":{"policy":{"unknown":"Allow"}}}'`,
   );
-  await checkout.paste(readInlineCode('docs/injection.md', 'kubectl rollout restart statefulset'));
+  await checkout.paste(readInlineCode('docs/protect/injection.md', 'kubectl rollout restart statefulset'));
   await expect.poll(listInjected, POLL).toMatch(/etcd-0 .* true$/);
   expect((await cluster.api.admin.get('/api/v1/namespaces/etcd/pods/etcd-0')).spec).toMatchObject({
     readinessGates: [{ conditionType: 'etcd-guard.io/InSync' }],
@@ -209,30 +210,30 @@ describe('while etcd-guard is scaled to 0', () => {
   });
 
   test('the reader can open the readiness gate', async () => {
-    await follow('docs/injection.md:open-gate');
+    await follow('docs/protect/injection.md:open-gate');
     expect(await checkout.paste('kubectl wait pod/etcd-0 -n etcd --for=condition=Ready')).toContain('condition met');
   });
 
   test('break-glass deletes a single pod', async () => {
     const names = { POD: 'etcd-1', NS: 'shop' };
     expect(await tryDeletion(names.NS, names.POD)).toContain(DOWN);
-    await follow('docs/overrides.md:break-glass', names);
-    expect(await follow('docs/overrides.md:delete-pod', names)).toContain('"etcd-1" deleted');
+    await follow('docs/operate/overrides.md:break-glass', names);
+    expect(await follow('docs/operate/overrides.md:delete-pod', names)).toContain('"etcd-1" deleted');
   });
 
   test('the fallback policy can be turned off', async () => {
     await runPod('etcd', 'leader', 'etcd-guard.io/role=leader');
     expect(await tryDeletion('etcd', 'leader')).toContain('leader-floor.etcd-guard.io');
-    await follow('docs/guard-down.md:remove-fallback');
+    await follow('docs/operate/guard-down.md:remove-fallback');
     await expect.poll(() => tryDeletion('etcd', 'leader'), POLL).not.toContain('leader-floor.etcd-guard.io');
   });
 
   test('the command in the table brings it back', async () => {
     expect(
-      await checkout.paste(readInlineCode('docs/guard-down.md', 'kubectl -n etcd-guard get deployment')),
+      await checkout.paste(readInlineCode('docs/operate/guard-down.md', 'kubectl -n etcd-guard get deployment')),
     ).toContain(' 0/0 ');
     expect(await tryDeletion('shop', 'etcd-0')).toContain(DOWN);
-    await checkout.paste(readInlineCode('docs/guard-down.md', 'kubectl -n etcd-guard scale'));
+    await checkout.paste(readInlineCode('docs/operate/guard-down.md', 'kubectl -n etcd-guard scale'));
     await cluster.waitForRollout();
     await expect.poll(() => tryDeletion('shop', 'etcd-0'), POLL).not.toContain(DOWN);
   });
@@ -242,7 +243,7 @@ test('a restarted pod has no readiness gate once the EtcdGuard lacks it', async 
   await checkout.paste(
     `kubectl patch etcdguard etcd -n etcd --type=merge -p '{"spec":{"inject":{"readinessGate":null}}}'`,
   );
-  await checkout.paste(readInlineCode('docs/injection.md', 'kubectl rollout restart statefulset'));
+  await checkout.paste(readInlineCode('docs/protect/injection.md', 'kubectl rollout restart statefulset'));
   await checkout.paste('kubectl rollout status statefulset etcd -n etcd');
   expect((await cluster.api.admin.get('/api/v1/namespaces/etcd/pods/etcd-0')).spec).not.toHaveProperty(
     'readinessGates',

@@ -96,7 +96,7 @@ test('pods that do not look like etcd are protected once they have the label', {
   expect(await tryToDelete('db-0')).toBe('');
 
   for (const POD of ['db-0', 'db-1', 'db-2']) {
-    await checkout.paste(readBlock('docs/install/webhooks.md:label-pod', { NS: 'default', POD }));
+    await checkout.paste(readBlock('docs/reference/webhooks.md:label-pod', { NS: 'default', POD }));
   }
   await expect.poll(() => tryToDelete('db-0'), POLL).toContain('db-0 leads etcd cluster default/db');
   await expect.poll(readGuard, POLL).not.toContain('NoSignOfEtcd');

@@ -56,23 +56,23 @@ async function apply(manifest: string): Promise<void> {
 }
 
 const followWithPlugin = (id: BlockId) => checkout.show(`kubectl ${readBlock(id)}`);
-const listGuards = () => follow('docs/protect-your-etcd.md:check');
+const listGuards = () => follow('docs/protect/protect-your-etcd.md:check');
 const listNames = (kinds: string) => checkout.paste(`kubectl get ${kinds} -o name`);
 const tryDeletion = (object: string) => checkout.show(`kubectl delete ${object} --dry-run=server`);
 
 describe('an EtcdGuard that the reader writes', () => {
   test('selects the pods in its minimal form, and takes effect with the label', async () => {
-    await apply(readBlock('docs/etcdguard.md:minimal'));
+    await apply(readBlock('docs/reference/etcdguard.md:minimal'));
     expect(await tryDeletion('pod etcd-0')).toContain('"etcd-0" deleted');
-    await follow('docs/etcdguard.md:label-namespace');
+    await follow('docs/reference/etcdguard.md:label-namespace');
     await expect.poll(() => tryDeletion('pod etcd-0'), POLL).toContain('denied the request');
   });
 
   test('reaches etcd with TLS and a password, once the Role exists', async () => {
     const { port } = db.etcd.member('etcd-0');
-    await apply(readBlock('docs/etcdguard.md:tls-and-password').replace('port: 2379', `port: ${port}`));
+    await apply(readBlock('docs/reference/etcdguard.md:tls-and-password').replace('port: 2379', `port: ${port}`));
     await expect.poll(listGuards, POLL).toContain('NotAsked');
-    await follow('docs/etcdguard.md:grant-secrets');
+    await follow('docs/reference/etcdguard.md:grant-secrets');
     await expect.poll(listGuards, POLL).toContain(HEALTHY);
   });
 
@@ -80,9 +80,11 @@ describe('an EtcdGuard that the reader writes', () => {
     await checkout.paste(`kubectl delete secret etcd-root
       kubectl patch etcdguard etcd --type=merge -p '{"spec":{"members":{"auth":{"password":{"key":"gone"}}}}}'`);
     await expect.poll(listGuards, POLL).not.toContain(HEALTHY);
-    await follow('docs/etcdguard.md:store-password', { PASSWORD: PASSWORD.replaceAll("'", String.raw`'\''`) });
-    await follow('docs/etcdguard.md:grant-password');
-    await follow('docs/etcdguard.md:name-password');
+    await follow('docs/reference/etcdguard.md:store-password', {
+      PASSWORD: PASSWORD.replaceAll("'", String.raw`'\''`),
+    });
+    await follow('docs/reference/etcdguard.md:grant-password');
+    await follow('docs/reference/etcdguard.md:name-password');
     await expect.poll(listGuards, POLL).toContain(HEALTHY);
   });
 });
@@ -95,16 +97,16 @@ describe('an EtcdGuard from the kubectl plugin', () => {
   });
 
   test('is only printed at first', async () => {
-    const output = await followWithPlugin('docs/protect-your-etcd.md:print');
+    const output = await followWithPlugin('docs/protect/protect-your-etcd.md:print');
     expect(output).toContain('user root, password from Secret etcd-root');
     expect(output).toContain('tried from here: 3/3 healthy');
     expect(await listNames('etcdguards')).toBe('');
   });
 
   test("protects the leader once it is applied, as the runbooks' dry runs show", async () => {
-    await followWithPlugin('docs/protect-your-etcd.md:apply');
+    await followWithPlugin('docs/protect/protect-your-etcd.md:apply');
     await expect.poll(listGuards, POLL).toContain(HEALTHY);
-    const id = 'docs/etcdguard.md:wait-in-force';
+    const id = 'docs/reference/etcdguard.md:wait-in-force';
     expect(await follow(id)).toBe(readShownOutput(id));
 
     await db.etcd.moveLeader('etcd-0');
@@ -117,33 +119,33 @@ describe('an EtcdGuard from the kubectl plugin', () => {
 
   test('has deletion protection only after the last step', async () => {
     expect(await tryDeletion('etcdguard etcd')).toContain('"etcd" deleted');
-    await follow('docs/protect-your-etcd.md:deletion-protection');
+    await follow('docs/protect/protect-your-etcd.md:deletion-protection');
     await expect.poll(() => tryDeletion('etcdguard etcd'), POLL).toContain('has deletion protection');
   });
 });
 
 describe('the etcd cluster', () => {
   test('stops only once its EtcdGuard is suspended', async () => {
-    const id = 'docs/remove-etcd.md:scale-to-zero';
+    const id = 'docs/operate/remove-etcd.md:scale-to-zero';
     await expect(follow(id)).rejects.toThrow('denied the request');
-    await follow('docs/remove-etcd.md:suspend');
+    await follow('docs/operate/remove-etcd.md:suspend');
     expect(await checkout.show(readBlock(id, NAMES))).toBe(readShownOutput(id));
     await expect.poll(() => listNames('pods'), POLL).toBe('');
   });
 
   test("keeps its namespace's label while it has an EtcdGuard", async () => {
-    await checkout.show(readBlock('docs/remove-etcd.md:remove-label', NAMES));
+    await checkout.show(readBlock('docs/operate/remove-etcd.md:remove-label', NAMES));
     expect(await listNames('namespaces -l etcd-guard.io/protect')).toBe('namespace/default');
   });
 
   test('is removed with its data, its EtcdGuard and the label', async () => {
-    const claims = await follow('docs/remove-etcd.md:list-pvcs');
-    expect(claims.split(' ').sort().join(' ')).toBe(readShownOutput('docs/remove-etcd.md:list-pvcs'));
+    const claims = await follow('docs/operate/remove-etcd.md:list-pvcs');
+    expect(claims.split(' ').sort().join(' ')).toBe(readShownOutput('docs/operate/remove-etcd.md:list-pvcs'));
     expect(await tryDeletion('pvc data-etcd-0')).toContain('has deletion protection');
-    await follow('docs/remove-etcd.md:turn-off-protection');
-    await checkout.paste(readBlock('docs/remove-etcd.md:delete-data', NAMES).replace('PVC...', claims));
-    await follow('docs/remove-etcd.md:delete-guard');
-    await follow('docs/remove-etcd.md:remove-label');
+    await follow('docs/operate/remove-etcd.md:turn-off-protection');
+    await checkout.paste(readBlock('docs/operate/remove-etcd.md:delete-data', NAMES).replace('PVC...', claims));
+    await follow('docs/operate/remove-etcd.md:delete-guard');
+    await follow('docs/operate/remove-etcd.md:remove-label');
     expect(await listNames('etcdguards,pvc,statefulsets')).toBe('');
     expect(await listNames('namespaces -l etcd-guard.io/protect')).toBe('');
   });

@@ -85,15 +85,15 @@ test('"Add a password" protects an etcd cluster with TLS, whose pods do not use 
     args: ['--bcrypt-cost=4'],
     binaries: await findLoginEtcd(),
   });
-  await expect.poll(() => readEvents('login'), POLL).toContain('docs/etcdguard.md#add-a-password');
+  await expect.poll(() => readEvents('login'), POLL).toContain('docs/reference/etcdguard.md#add-a-password');
 
   // The replica is a process without a pod.
-  const output = await checkout.show(readBlock('docs/etcdguard.md:create-guard', names).replace(IN_POD, ''));
+  const output = await checkout.show(readBlock('docs/reference/etcdguard.md:create-guard', names).replace(IN_POD, ''));
   expect(output).toMatch(/warning: .*#add-a-password/);
   await expect.poll(() => listGuards('login'), POLL).toContain('NotInForce');
-  await checkout.paste(readBlock('docs/etcdguard.md:store-password', names));
-  await checkout.paste(readBlock('docs/etcdguard.md:grant-password', names));
-  await checkout.paste(readBlock('docs/etcdguard.md:name-password', names));
+  await checkout.paste(readBlock('docs/reference/etcdguard.md:store-password', names));
+  await checkout.paste(readBlock('docs/reference/etcdguard.md:grant-password', names));
+  await checkout.paste(readBlock('docs/reference/etcdguard.md:name-password', names));
   await expect.poll(() => listGuards('login'), POLL).toContain(' 3/3 ');
   expect(await tryDeletion('login', 'etcd-0')).toContain('etcd-0 leads');
 });

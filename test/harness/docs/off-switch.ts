@@ -2,7 +2,7 @@ import { readBlock } from './blocks.ts';
 
 /** Returns the command that the docs give to switch etcd-guard off. */
 export function readOffSwitch(): string {
-  return readBlock('docs/guard-down.md:switch-off').trim();
+  return readBlock('docs/operate/guard-down.md:switch-off').trim();
 }
 
 /** Returns kubectl's arguments for the off switch. A server without admission policies gets all but the last. */

@@ -91,7 +91,7 @@ export class InstallationInUse {
   }
 
   async #installChart(): Promise<void> {
-    const install = readBlock('docs/installation.md:install');
+    const install = readBlock('docs/install/installation.md:install');
     const values = `imagePullSecrets[0].name=registry,autoProtect.secrets=true,mode=${this.#start.mode}`;
     await this.paste(`${install.trim()} --set '${values}'`);
   }
@@ -112,7 +112,7 @@ export class InstallationInUse {
       components: ['../deploy/components/private-registry', ...components],
     };
     await this.#checkout.write('local/kustomization.yaml', stringify(kustomization));
-    const startTrial = readBlock('docs/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' });
+    const startTrial = readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' });
     await this.paste(this.#start.mode === 'audit' ? startTrial : readBlock('docs/install/kustomize.md:apply'));
   }
 

@@ -73,12 +73,12 @@ export class UpgradedCluster {
     await this.cluster.startReplica(program);
   }
 
-  /** Rolls back as docs/upgrading.md says: to the last revision of another version than the one that runs. */
+  /** Rolls back as docs/install/upgrading.md says: to the last revision of another version than the one that runs. */
   async rollBack(program: string): Promise<void> {
     const args = ['history', 'etcd-guard', '-n=etcd-guard', '-o=json', `--kubeconfig=${this.cluster.api.kubeconfig}`];
     const history = historySchema.parse(JSON.parse((await execa(await findHelmBinary(), args)).stdout));
     const earlier = history.findLast(({ app_version: version }) => version !== history.at(-1)?.app_version);
-    const commands = readBlock('docs/upgrading.md:helm-rollback', { REVISION: String(earlier?.revision) });
+    const commands = readBlock('docs/install/upgrading.md:helm-rollback', { REVISION: String(earlier?.revision) });
     await this.changeVersion(commands, program);
   }
 

@@ -118,7 +118,7 @@ const REJECTED_BY_ALL: Rejections = {
   'a signature with SHA-1': ['WeakHash', fromIntermediate(() => ({ hash: 'SHA-1' }))],
 };
 
-/** docs/certificates.md lists these differences, and the next. No certificate here has a key identifier. */
+/** docs/operate/certificates.md lists these differences, and the next. No certificate here has a key identifier. */
 const ACCEPTED_BY_GO_ONLY: Rejections = {
   'a certificate with the subject of its CA': [
     'SelfSigned',

@@ -157,7 +157,7 @@ describe('an unusable key is reported with its object', () => {
       () => {
         api.fault = ({ plural }) => (plural === 'configmaps' ? new ApiError('forbidden', 'no') : null);
       },
-      'ConfigMap default/etcd-ca (spec.members.tls.ca) can\'t be read: no permission "get" on it (docs/etcdguard.md#members has the Role for etcd-guard)',
+      'ConfigMap default/etcd-ca (spec.members.tls.ca) can\'t be read: no permission "get" on it (docs/reference/etcdguard.md#members has the Role for etcd-guard)',
     ],
   ])('%s', async (_what, change, fault) => {
     change();

@@ -150,7 +150,7 @@ describe('an unusable Secret', () => {
   test('is reported when it can’t be read', async () => {
     api.fault = () => new ApiError('forbidden', 'missing permission "get" on "secrets"');
     expect(await findFault({ auth: AUTH })).toBe(
-      'Secret default/auth (spec.members.auth) can\'t be read: no permission "get" on it (docs/etcdguard.md#members has the Role for etcd-guard)',
+      'Secret default/auth (spec.members.auth) can\'t be read: no permission "get" on it (docs/reference/etcdguard.md#members has the Role for etcd-guard)',
     );
   });
 
@@ -181,8 +181,8 @@ describe('an unusable Secret', () => {
   });
 
   test.each([
-    [{ username: 'root' }, 'lacks password (it has username); see docs/etcdguard.md#add-a-password'],
-    [{ password: 'x' }, 'lacks username (it has password); see docs/etcdguard.md#add-a-password'],
+    [{ username: 'root' }, 'lacks password (it has username); see docs/reference/etcdguard.md#add-a-password'],
+    [{ password: 'x' }, 'lacks username (it has password); see docs/reference/etcdguard.md#add-a-password'],
     [{ username: '\n', password: 'x' }, 'has a username that is empty'],
   ])('is reported when it has only %j: %s', async (data, fault) => {
     api.put(secretObject('auth', data));

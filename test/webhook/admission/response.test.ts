@@ -110,7 +110,7 @@ describe('a warning', () => {
   });
 
   test('is never cut inside the link at its end', () => {
-    const link = '(https://example.com/docs/repair.md#save-a-snapshot).';
+    const link = '(https://example.com/docs/repair/README.md#save-a-snapshot).';
     expect(warn(`short ${link}`)).toEqual([`short ${link}`]);
     expect(warn(`${'x'.repeat(230)} ${link}`)).toEqual(['x'.repeat(230), link]);
   });

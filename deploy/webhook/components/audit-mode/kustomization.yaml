@@ -1,4 +1,4 @@
-# etcd-guard allows every request, and only reports what it would deny (docs/audit-mode.md).
+# etcd-guard allows every request, and only reports what it would deny (docs/install/audit-mode.md).
 #
 # List this component last, because it changes what the other components add. A kustomization's own patches run after
 # its components. So if your patches set args, failurePolicy or validationActions, list this component in a second

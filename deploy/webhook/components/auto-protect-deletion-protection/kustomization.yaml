@@ -1,4 +1,4 @@
-# Turns on deletion protection in the EtcdGuards that auto-protect creates (docs/deletion-protection.md).
+# Turns on deletion protection in the EtcdGuards that auto-protect creates (docs/protect/deletion-protection.md).
 #
 # It requires the component deletion-protection. deploy/kustomization.yaml includes that component; otherwise list it
 # before this one. This component copies that component's policy, so your own patches must change both policies.

@@ -1,6 +1,6 @@
 # Accepts admission requests only from API servers that present a client certificate. It requires a ConfigMap
 # etcd-guard-client-ca with their CA as ca.crt, and API servers that are configured to present a certificate.
-# docs/security.md has both steps, in an order that denies no request meanwhile.
+# docs/operate/security.md has both steps, in an order that denies no request meanwhile.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -129,7 +129,7 @@ spec:
         members have lost theirs. If you added its pod to etcd again, it has to start empty. Delete the PVC with
         --wait=false, and then the pod. The PVC and the pod each need the override. ' :
         !has(variables.guard.status.leader) ? 'is stopped or has no leader. If etcd has lost its quorum, keep its PVCs,
-        undo any scale-down, and follow docs/lost-quorum.md instead. ' :
+        undo any scale-down, and follow docs/repair/lost-quorum.md instead. ' :
         variables.isKeptFromCollector ? 'its member is not known to be removed from etcd. ' :
         'its namespace lacks the label by which etcd-guard is asked. ') +
         'Reason: DeletionProtected. ' +

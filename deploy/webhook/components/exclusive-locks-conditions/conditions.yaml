@@ -1,4 +1,4 @@
-# Some requests are always allowed, whatever the locks say (docs/locks.md#always-allowed). Each condition excludes one
+# Some requests are always allowed, whatever the locks say (docs/protect/locks.md#always-allowed). Each condition excludes one
 # kind that would otherwise hang while etcd-guard is down. A test compares the conditions with etcd-guard's own list.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration

@@ -1,4 +1,4 @@
-# Enables ExclusiveLocks, which allow only the listed actors to change objects with certain labels. docs/locks.md
+# Enables ExclusiveLocks, which allow only the listed actors to change objects with certain labels. docs/protect/locks.md
 # describes how to use them, what is always allowed, and how to remove them. Without this component, the API server does
 # not call etcd-guard for locks.
 #

@@ -1,5 +1,5 @@
 # Adds the settings in an EtcdGuard's spec.inject to new etcd pods: files from ConfigMaps, a readiness gate, a longer
-# grace period. docs/injection.md describes the requirements, and what happens while etcd-guard is down.
+# grace period. docs/protect/injection.md describes the requirements, and what happens while etcd-guard is down.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -1,4 +1,4 @@
-# Serves the metrics port over TLS, and requires a bearer token. It needs two Secrets, which docs/security.md shows how
+# Serves the metrics port over TLS, and requires a bearer token. It needs two Secrets, which docs/operate/security.md shows how
 # to create: etcd-guard-metrics-tls (tls.crt, tls.key, and ca.crt for Prometheus) and etcd-guard-metrics-token (token).
 #
 # List this component after monitoring, so that it can add the CA and the token to the PodMonitor:

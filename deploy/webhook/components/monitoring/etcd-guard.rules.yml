@@ -1,5 +1,5 @@
 # etcd-guard's alerts, for the rule_files of a Prometheus without the operator. The scrape job must be named etcd-guard
-# or quorum-guard, and must set honor_labels: true. docs/metrics.md has an example. `npm run docs:metrics` generates
+# or quorum-guard, and must set honor_labels: true. docs/operate/metrics.md has an example. `npm run docs:metrics` generates
 # prometheus-rule.yaml from this file.
 #
 # Only the replica that writes the status exports the series of an etcd cluster. When another replica takes over, those

@@ -1,5 +1,5 @@
 # This is a PodMonitor because a ServiceMonitor would miss the last denials of a terminating replica, which has already
-# left the Service. If your Prometheus selects PodMonitors by label, docs/metrics.md shows how to add it. To pass the
+# left the Service. If your Prometheus selects PodMonitors by label, docs/operate/metrics.md shows how to add it. To pass the
 # NetworkPolicy, Prometheus needs the label app.kubernetes.io/name: prometheus, which the operator sets.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

@@ -40,7 +40,7 @@ export interface ChosenConnection {
 }
 
 const CONNECTION_UNKNOWN_MESSAGE =
-  "its pods don't show how to reach it. Write its EtcdGuard by hand (docs/etcdguard.md).";
+  "its pods don't show how to reach it. Write its EtcdGuard by hand (docs/reference/etcdguard.md).";
 const LISTENS_LOCALLY_MESSAGE = 'it listens only on loopback or a Unix socket. Make it listen on its pod IP.';
 
 /** Finds out how to connect to these pods of an etcd, as `init` does. On failure, returns why no guard would work. */

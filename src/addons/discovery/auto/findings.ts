@@ -32,7 +32,7 @@ export const UNPROTECTED_MESSAGES = {
   NoStatefulSet: (etcd) =>
     `its pods are not in a StatefulSet, and don't share an operator's headless Service and an owner. Protect it with: ${formatInitCommand(etcd)}`,
   SeveralStatefulSets: (etcd) =>
-    `it has members outside of this ${etcd.kind}. If all of them are pods of this namespace, give it one EtcdGuard that selects them all (docs/protect-your-etcd.md). Members elsewhere are not supported: an EtcdGuard would count them as down.`,
+    `it has members outside of this ${etcd.kind}. If all of them are pods of this namespace, give it one EtcdGuard that selects them all (docs/protect/protect-your-etcd.md). Members elsewhere are not supported: an EtcdGuard would count them as down.`,
   SeveralClusters: () =>
     "its pods don't form one cluster: they run separate etcd clusters, each with its own data. Check that --initial-cluster lists all members. Before you replace a pod, check which one has your data.",
   SharedLabels: (_, others) =>

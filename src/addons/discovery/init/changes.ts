@@ -19,7 +19,7 @@ export function describeLabelChange({ object, guards }: EtcdNamespace): readonly
   const label = isProbablyAuto ? 'auto' : object?.metadata.labels?.[PROTECT_LABEL];
   if (label === undefined || label === 'enabled') return [];
   return [
-    `warning: applying this changes the namespace's label ${PROTECT_LABEL} from ${label} to enabled. While etcd-guard is down, no pod in the namespace can then be evicted, and etcd's pods can't be deleted, even with break-glass, unless the webhooks fail open (docs/guard-down.md#what-is-denied-while-etcd-guard-is-down)`,
+    `warning: applying this changes the namespace's label ${PROTECT_LABEL} from ${label} to enabled. While etcd-guard is down, no pod in the namespace can then be evicted, and etcd's pods can't be deleted, even with break-glass, unless the webhooks fail open (docs/operate/guard-down.md#what-is-denied-while-etcd-guard-is-down)`,
   ];
 }
 

@@ -42,6 +42,6 @@ function buildNotes({ distribution, addresses }: ControlPlane): readonly string[
   return [
     'gets a stand-in on each of these nodes; etcd-guard moves there, and runs as root to read the client certificate of etcd',
     addressList !== '' && `etcd-guard connects to its members at ${addressList}: run init again when you add a node`,
-    distribution === 'k0s' && 'its etcd has to listen on the address of the node: see docs/control-plane.md',
+    distribution === 'k0s' && 'its etcd has to listen on the address of the node: see docs/protect/control-plane.md',
   ].filter((note) => note !== false);
 }

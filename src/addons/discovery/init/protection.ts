@@ -62,7 +62,7 @@ export async function proposeProtection(
   }
   if (namespace.guards.some(({ name }) => name === cluster.name) && existingGuard === undefined) {
     return skip(
-      `EtcdGuard ${cluster.name} selects other pods, and replacing it would leave them unprotected: delete it if they need no protection, or write an EtcdGuard with another name (docs/etcdguard.md)`,
+      `EtcdGuard ${cluster.name} selects other pods, and replacing it would leave them unprotected: delete it if they need no protection, or write an EtcdGuard with another name (docs/reference/etcdguard.md)`,
     );
   }
   const existing = namespace.guards.find(({ name }) => name === existingGuard);

@@ -20,7 +20,7 @@ export const ABANDONED_RECOVERY: Scenario = {
       kubectl('exec', '-n', 'etcd-guard', 'deploy/etcd-guard', '--', 'etcd-guard', 'status', '-n', etcd.namespace);
     await etcd.moveLeaderTo('etcd-0');
     const lost = await loseNodes(stage, ['etcd-1', 'etcd-2'], 'kill');
-    const [block = ''] = findPrintedBlocks(await terminal.follow('docs/lost-quorum.md:show'));
+    const [block = ''] = findPrintedBlocks(await terminal.follow('docs/repair/lost-quorum.md:show'));
     // The worst case: the user sets all four overrides, and deletes nothing.
     const commands = block.split('&&\n').filter((command) => !command.includes(' delete '));
     assert.equal(commands.filter((command) => command.includes('break-glass=')).length, 4);

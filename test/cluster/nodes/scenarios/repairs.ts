@@ -47,8 +47,8 @@ async function loseQuorum(stage: Stage, terminal: RepairTerminal, survivor: stri
   const expired = 'etcd-guard.io/break-glass-until=2020-01-01T00:00:00Z';
   await kubectl('annotate', 'pods,pvc', '--all', '-n', stage.etcd.namespace, expired);
   const lost = await loseNodes(stage, others, loss);
-  await assert.rejects(terminal.follow('docs/repair.md:quorum', { POD: survivor }), /is unhealthy/);
-  const listing = await terminal.follow('docs/lost-quorum.md:show');
+  await assert.rejects(terminal.follow('docs/repair/README.md:quorum', { POD: survivor }), /is unhealthy/);
+  const listing = await terminal.follow('docs/repair/lost-quorum.md:show');
   const [block = '', restore = '', ...more] = findPrintedBlocks(listing);
   assert.match(listing, new RegExp(`^${survivor} +\\d+ +\\d+`, 'm'), "the listing lacks the survivor's keys");
   assert.deepEqual(more, [], 'the listing has more than one block and one restore');
@@ -106,15 +106,15 @@ async function replaceSlowly(stage: Stage, member: string): Promise<void> {
   });
   const words = { POD: member, PVC: `data-${member}`, VIA: 'etcd-2' };
   await keepingQuorum(stage, async () => {
-    await terminal.follow('docs/members.md:node', words);
-    await terminal.follow('docs/members.md:prepare');
-    const { id, status, peerUrl } = findMemberRow(await terminal.follow('docs/members.md:list', words), member);
+    await terminal.follow('docs/repair/members.md:node', words);
+    await terminal.follow('docs/repair/members.md:prepare');
+    const { id, status, peerUrl } = findMemberRow(await terminal.follow('docs/repair/members.md:list', words), member);
     assert.equal(status, 'started');
-    await terminal.follow('docs/members.md:remove', { ...words, ID: id });
-    await terminal.follow('docs/members.md:add', { ...words, URL: peerUrl });
+    await terminal.follow('docs/repair/members.md:remove', { ...words, ID: id });
+    await terminal.follow('docs/repair/members.md:add', { ...words, URL: peerUrl });
     await awaitHealthyVoters(stage, MEMBERS.length);
     assert.deepEqual(listContainers(), containers, 'a healthy member has restarted');
-    await terminal.follow('docs/members.md:resume');
+    await terminal.follow('docs/repair/members.md:resume');
   });
 }
 
@@ -123,15 +123,15 @@ async function replaceLostMember(stage: Stage): Promise<void> {
   const terminal = new RepairTerminal(etcd.namespace);
   const [node = ''] = await loseNodes(stage, ['etcd-1'], 'kill');
   await nodes.scheduleOnlyOn(nodes.all);
-  const listing = await terminal.follow('docs/lost-quorum.md:show');
+  const listing = await terminal.follow('docs/repair/lost-quorum.md:show');
   assert.match(listing, /members\.md/);
   assert.deepEqual(findPrintedBlocks(listing), [], 'the listing prints commands although etcd has a quorum');
-  await terminal.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'backup.db' });
+  await terminal.follow('docs/repair/README.md:save', { POD: 'etcd-0', FILE: 'backup.db' });
   assert.deepEqual(terminal.listFiles(), ['backup.db']);
   await replaceSlowly(stage, 'etcd-1');
 
   // The taint comes last, to show that local volumes don't need it.
-  await terminal.follow('docs/lost-quorum.md:taint', { NODE: node });
+  await terminal.follow('docs/repair/lost-quorum.md:taint', { NODE: node });
   await waitUntil(`no replica is left on ${node}`, () =>
     [...guard.pods.values()].every((pod) => getNode(pod) !== node),
   );
@@ -179,17 +179,17 @@ async function restoreToOneMember(stage: Stage, survivor: string): Promise<void>
   const terminal = new RepairTerminal(etcd.namespace);
   const { lost } = await loseQuorum(stage, terminal, survivor, 'kill');
   const listing = await waitUntil("the listing gives the scheduler's reason", async () => {
-    const output = await terminal.follow('docs/lost-quorum.md:show');
+    const output = await terminal.follow('docs/repair/lost-quorum.md:show');
     return output.match(/The scheduler says/g)?.length === 2 && output;
   });
   assert.match(listing, /#no-spare-node/);
   assert.doesNotMatch(listing, /delete/, 'the listing suggests a deletion again');
 
   const [file = ''] = terminal.listFiles();
-  await terminal.follow('docs/lost-quorum.md:shrink');
+  await terminal.follow('docs/repair/lost-quorum.md:shrink');
   await (survivor === 'etcd-0'
-    ? terminal.follow('docs/lost-quorum.md:single')
-    : terminal.follow('docs/lost-quorum.md:other', { FILE: file }));
+    ? terminal.follow('docs/repair/lost-quorum.md:single')
+    : terminal.follow('docs/repair/lost-quorum.md:other', { FILE: file }));
   await writer.awaitWrite();
   await writer.verify(['etcd-0']);
 
@@ -197,12 +197,15 @@ async function restoreToOneMember(stage: Stage, survivor: string): Promise<void>
   const { items } = await cluster.request<V1PersistentVolumeClaimList>('GET', `${etcd.path}/persistentvolumeclaims`);
   const old = items.filter(({ metadata, status }) => metadata?.name !== 'data-etcd-0' && status?.phase === 'Bound');
   for (const { metadata, spec } of old) {
-    await terminal.follow('docs/lost-quorum.md:aside', { PVC: metadata?.name ?? '', VOLUME: spec?.volumeName ?? '' });
+    await terminal.follow('docs/repair/lost-quorum.md:aside', {
+      PVC: metadata?.name ?? '',
+      VOLUME: spec?.volumeName ?? '',
+    });
   }
-  await terminal.follow('docs/lost-quorum.md:grow');
-  await terminal.follow('docs/lost-quorum.md:regrow');
+  await terminal.follow('docs/repair/lost-quorum.md:grow');
+  await terminal.follow('docs/repair/lost-quorum.md:regrow');
   await awaitHealthyVoters(stage, MEMBERS.length);
-  await terminal.follow('docs/members.md:resume');
+  await terminal.follow('docs/repair/members.md:resume');
 }
 
 export const REPAIRS: readonly Scenario[] = [

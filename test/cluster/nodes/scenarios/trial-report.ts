@@ -17,7 +17,7 @@ interface StatusOutput {
 
 /** Runs the documented command. Its exit code is 3 while the etcd of an earlier scenario is being deleted. */
 function runStatus(output: 'table' | 'json'): Promise<string> {
-  const command = readBlock('docs/audit-mode.md:status');
+  const command = readBlock('docs/install/audit-mode.md:status');
   return run('bash', ['-c', `${command.trim()} -o ${output} || [ $? = 3 ]`], output === 'json' ? QUIET : {});
 }
 

@@ -57,7 +57,7 @@ async function renewCertificate(stage: Stage): Promise<void> {
   const readSecret = async () => (await stage.cluster.request<V1Secret>('GET', path)).data ?? {};
   const old = await readSecret();
   const served = await listExpiries(stage);
-  await new Terminal().paste(readBlock('docs/certificates.md:rotate-ca'));
+  await new Terminal().paste(readBlock('docs/operate/certificates.md:rotate-ca'));
   await waitUntil('the Secret has a new CA and a new certificate', async () => {
     const data = await readSecret();
     return Boolean(data['ca.key']) && data['tls.crt'] !== old['tls.crt'];

@@ -32,16 +32,16 @@ async function setValue(assignment: string): Promise<void> {
   await run('helm', [...upgrade, '--set', assignment]);
 }
 
-/** `port` is the metrics port, which docs/guard-down.md tells the reader to change for host-network. */
+/** `port` is the metrics port, which docs/operate/guard-down.md tells the reader to change for host-network. */
 async function observe(stage: Stage, port = '8080'): Promise<void> {
   const terminal = new Terminal();
   await expectLeaderKept(stage);
   const [replica] = stage.guard.replicas;
   assert.ok(replica, 'etcd-guard has no replica');
-  const askReadiness = readBlock('docs/guard-down.md:ask-readiness', { POD: getName(replica) });
+  const askReadiness = readBlock('docs/operate/guard-down.md:ask-readiness', { POD: getName(replica) });
   assert.equal((await terminal.paste(askReadiness.replace('8080', port))).trim(), 'ok');
 
-  const forward = terminal.start(['bash', '-c', readBlock('docs/observability.md:port-forward')]);
+  const forward = terminal.start(['bash', '-c', readBlock('docs/reference/observability.md:port-forward')]);
   await waitUntil('kubectl forwards the port', () => forward.hasEnded || forward.output.includes('Forwarding from'));
   assert.ok(forward.output.includes('Forwarding from 127.0.0.1:8080'), forward.output);
   await waitUntil('the status page shows etcd', async () => {
@@ -52,7 +52,7 @@ async function observe(stage: Stage, port = '8080'): Promise<void> {
 }
 
 async function observeOnHostNetwork(stage: Stage): Promise<void> {
-  const port = readInlineCode('docs/guard-down.md', '10080');
+  const port = readInlineCode('docs/operate/guard-down.md', '10080');
   // Each replica needs a node of its own.
   await setValue('hostNetwork.enabled=true,replicaCount=1');
   await waitUntil('the old replicas are gone', () =>
@@ -79,22 +79,24 @@ async function awaitServed({ guard }: Stage, file: string): Promise<void> {
 async function manageCertificate(stage: Stage): Promise<string> {
   const terminal = openCheckout();
   const inTerminal = (file: string): string => join(terminal.directory, file);
-  const switchOver = readBlock('docs/certificates.md:own-certificate', { CHART });
+  const switchOver = readBlock('docs/operate/certificates.md:own-certificate', { CHART });
   const isHelm3 = (await run('helm', ['version', '--short'])).startsWith('v3.');
   await terminal.paste(isHelm3 ? switchOver.replaceAll(' --server-side=true --force-conflicts', '') : switchOver);
   await awaitServed(stage, inTerminal('certificates/tls.crt'));
   await awaitProtected(stage);
 
   const summary = await underReviews(stage, async () => {
-    const renew = readBlock('docs/certificates.md:renew');
+    const renew = readBlock('docs/operate/certificates.md:renew');
     await terminal.paste(renew);
     await awaitServed(stage, inTerminal('certificates/tls.crt'));
 
-    await terminal.paste(readBlock('docs/certificates.md:new-ca'));
-    await terminal.paste(readBlock('docs/certificates.md:ca-bundle', { CHART, FILE: 'both-cas.crt' }));
+    await terminal.paste(readBlock('docs/operate/certificates.md:new-ca'));
+    await terminal.paste(readBlock('docs/operate/certificates.md:ca-bundle', { CHART, FILE: 'both-cas.crt' }));
     await terminal.paste(renew.replace(' certificates', ' new-certificates'));
     await awaitServed(stage, inTerminal('new-certificates/tls.crt'));
-    await terminal.paste(readBlock('docs/certificates.md:ca-bundle', { CHART, FILE: 'new-certificates/ca.crt' }));
+    await terminal.paste(
+      readBlock('docs/operate/certificates.md:ca-bundle', { CHART, FILE: 'new-certificates/ca.crt' }),
+    );
   });
   assert.equal(await readCaBundle(stage), readFileSync(inTerminal('new-certificates/ca.crt'), 'utf8'));
   await expectLeaderKept(stage);
@@ -102,7 +104,7 @@ async function manageCertificate(stage: Stage): Promise<string> {
 }
 
 async function protectMetrics(stage: Stage, terminal: Terminal): Promise<void> {
-  await terminal.paste(readBlock('docs/security.md:metrics-secrets'));
+  await terminal.paste(readBlock('docs/operate/security.md:metrics-secrets'));
   await setValue('metricsAuth.enabled=true');
   await awaitGuardReady(stage);
   const [replica] = await stage.guard.awaitReplicas();
@@ -120,7 +122,9 @@ async function protectMetrics(stage: Stage, terminal: Terminal): Promise<void> {
 async function restrictEgress(stage: Stage): Promise<void> {
   const slice = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes';
   const port = (await stage.cluster.request<V1EndpointSlice>('GET', slice)).ports?.[0]?.port;
-  const rules = z.looseObject({}).parse(parse(readBlock('docs/security.md:egress').replace('6443', String(port))));
+  const rules = z
+    .looseObject({})
+    .parse(parse(readBlock('docs/operate/security.md:egress').replace('6443', String(port))));
   const policy = z
     .looseObject({ spec: z.looseObject({}) })
     .parse(parse(readPage('deploy/webhook/50-network-policy.yaml')));
@@ -138,12 +142,12 @@ async function mayTeam(...request: readonly string[]): Promise<boolean> {
 }
 
 async function bindRoles(terminal: Terminal): Promise<void> {
-  await terminal.paste(readBlock('docs/security.md:roles'));
+  await terminal.paste(readBlock('docs/operate/security.md:roles'));
   await waitUntil('the team may change EtcdGuards', () => mayTeam('patch', 'etcdguards', '-n=etcd'));
   assert.ok(!(await mayTeam('patch', 'etcdguards', '-n=default')), 'the team may write in another namespace');
   const writeLocks = ['create', 'exclusivelocks.etcd-guard.io', '-n=etcd'];
   assert.ok(!(await mayTeam(...writeLocks)), 'the team may write locks without their Role');
-  await terminal.paste(readBlock('docs/security.md:lock-role'));
+  await terminal.paste(readBlock('docs/operate/security.md:lock-role'));
   await waitUntil('the team may write locks', () => mayTeam(...writeLocks));
 }
 
@@ -174,7 +178,7 @@ export const MANUAL: readonly Scenario[] = [
   },
   {
     name: 'hardening',
-    purpose: 'the roles, the token for the metrics and the egress rules of docs/security.md',
+    purpose: 'the roles, the token for the metrics and the egress rules of docs/operate/security.md',
     installation: AUTO_PROTECT,
     changesInstallation: true,
     needsPolicies: true,

@@ -28,36 +28,36 @@ async function replaceLeader(site: Site): Promise<void> {
   const oldUid = await readClaimUid();
   await transferLeadership(etcd, 'etcd-2');
   writeFileSync(join(terminal.directory, 'old.txt'), `${OLD_PASSWORD}\n`);
-  page.addOptions('etcdctl', readBlock('docs/repair.md:tls'));
-  page.addOptions('etcdctl', readBlock('docs/repair.md:login', { SECRET: 'etcd-login', KEY }));
+  page.addOptions('etcdctl', readBlock('docs/repair/README.md:tls'));
+  page.addOptions('etcdctl', readBlock('docs/repair/README.md:login', { SECRET: 'etcd-login', KEY }));
   page.addOptions('etcd-guard restore NAME -n NS', '--password-file old.txt');
 
-  await page.watch('docs/repair.md:quorum', { POD: VIA }, /is healthy/);
-  assert.match(await page.follow('docs/members.md:show'), /^etcd-0 +\d+ +100 /m);
-  await page.follow('docs/repair.md:save', { POD: VIA, FILE: 'backup.db' });
+  await page.watch('docs/repair/README.md:quorum', { POD: VIA }, /is healthy/);
+  assert.match(await page.follow('docs/repair/members.md:show'), /^etcd-0 +\d+ +100 /m);
+  await page.follow('docs/repair/README.md:save', { POD: VIA, FILE: 'backup.db' });
   assert.ok(terminal.listFiles().includes('backup.db'));
-  await page.follow('docs/members.md:prepare');
-  await page.follow('docs/members.md:handoff', { POD: 'etcd-2' });
+  await page.follow('docs/repair/members.md:prepare');
+  await page.follow('docs/repair/members.md:handoff', { POD: 'etcd-2' });
   const leader = await etcd.readField(VIA, ['endpoint', 'status'], 'Leader');
   assert.notEqual(leader, await etcd.readStatus('etcd-2', 'MemberID'));
-  await page.repeat('docs/members.md:add', await removeMember({ ...site, page }, 'etcd-2'));
+  await page.repeat('docs/repair/members.md:add', await removeMember({ ...site, page }, 'etcd-2'));
   await resumeUpdates(site);
   assert.notEqual(await readClaimUid(), oldUid);
 }
 
 async function changePassword({ etcd, terminal, page }: Site): Promise<void> {
-  const { user, password } = JSON.parse(await page.follow('docs/alarms-and-credentials.md:secret'));
+  const { user, password } = JSON.parse(await page.follow('docs/repair/alarms-and-credentials.md:secret'));
   assert.deepEqual(
     { user, password: { ...password, name: 'etcd' } },
-    JSON.parse(readShownOutput('docs/alarms-and-credentials.md:secret')),
+    JSON.parse(readShownOutput('docs/repair/alarms-and-credentials.md:secret')),
   );
   const words = { VIA, USER: user, SECRET: password.name, KEY: password.key, FILE: 'new.txt' };
   const change = (text: string) => {
     writeFileSync(join(terminal.directory, 'new.txt'), text);
     // The trace shows the arguments of each command.
-    return page.attempt('docs/alarms-and-credentials.md:password', words, { env: { SHELLOPTS: 'xtrace' } });
+    return page.attempt('docs/repair/alarms-and-credentials.md:password', words, { env: { SHELLOPTS: 'xtrace' } });
   };
-  page.addOptions('etcdctl', readBlock('docs/repair.md:tls'));
+  page.addOptions('etcdctl', readBlock('docs/repair/README.md:tls'));
 
   for (const unusable of ['two words\n', 'windows\r\n', '\n', '']) {
     const { exitCode, output } = await change(unusable);
@@ -80,7 +80,7 @@ export const credentials: Scenario = {
     const { etcd, page } = site;
     await installWithTls(etcd, { env: { ETCD_BCRYPT_COST: '4' } });
     await makeCertificates(etcd, 'other-authority');
-    await page.follow('docs/alarms-and-credentials.md:authority', { PODS: etcd.members.join(' ') });
+    await page.follow('docs/repair/alarms-and-credentials.md:authority', { PODS: etcd.members.join(' ') });
     await checkKeys(etcd, ['first']);
 
     await enableAuthentication(etcd, OLD_PASSWORD, KEY);

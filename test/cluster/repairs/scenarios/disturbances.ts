@@ -101,7 +101,7 @@ export const crashing: Scenario = {
   },
 };
 
-/** The verbs that docs/restore.md requires for each resource. */
+/** The verbs that docs/reference/restore.md requires for each resource. */
 const LEAST_PERMISSIONS = [
   ['statefulsets', 'get,patch'],
   ['pods', 'get,list,patch'],

@@ -22,7 +22,7 @@ export const interrupted: Scenario = {
     const expect = (code: number, text: RegExp, fault: Fault): Promise<string> =>
       restore.expect(code, text, forceSnapshot('saved.db'), { fault });
     await install(etcd);
-    await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'saved.db' });
+    await page.follow('docs/repair/README.md:save', { POD: 'etcd-0', FILE: 'saved.db' });
     await writeKeys(etcd, 'later');
     const before = await describeObjects(etcd);
 
@@ -38,7 +38,7 @@ export const interrupted: Scenario = {
     });
     await expect(UNFINISHED, /have the restored data/, interruptAfter(`*"patch statefulset"*'"check '*`));
     await expect(UNFINISHED, /have the restored data/, interruptAfter('*"patch pod etcd-0"*'));
-    await page.follow('docs/lost-quorum.md:snapshot', { FILE: 'saved.db' });
+    await page.follow('docs/repair/lost-quorum.md:snapshot', { FILE: 'saved.db' });
     await checkKeys(etcd, ['first']);
     await awaitObjects(etcd, before);
 

@@ -13,8 +13,8 @@ import { resumeUpdates, transferLeadership, VIA } from '../steps.ts';
 async function removeMemberWithoutPod({ etcd, page }: Site): Promise<void> {
   const add = ['member', 'add', 'etcd-3', `--peer-urls=${etcd.getPeerUrl('etcd-3')}`];
   await retry('etcd-3 is added', () => etcd.etcdctl(VIA, add));
-  const { id } = findMemberRow(await page.follow('docs/members.md:list', { VIA }), 'etcd-3');
-  await page.repeat('docs/members.md:remove', { VIA, ID: id });
+  const { id } = findMemberRow(await page.follow('docs/repair/members.md:list', { VIA }), 'etcd-3');
+  await page.repeat('docs/repair/members.md:remove', { VIA, ID: id });
 }
 
 async function clearCorruptAlarm(site: Site): Promise<void> {
@@ -22,13 +22,13 @@ async function clearCorruptAlarm(site: Site): Promise<void> {
   await transferLeadership(etcd, VIA);
   const id = await etcd.readMemberId('etcd-2');
   await raiseCorruptAlarm(etcd, 'etcd-2');
-  await page.watch('docs/alarms-and-credentials.md:alarms', { VIA }, /CORRUPT/);
-  await page.watch('docs/repair.md:quorum', { POD: VIA }, /Active Alarm/);
-  await page.follow('docs/alarms-and-credentials.md:hashes', { VIA });
-  await page.follow('docs/members.md:prepare');
-  await page.repeat('docs/members.md:remove', { VIA, ID: id });
-  await page.repeat('docs/alarms-and-credentials.md:disarm', { VIA });
-  await page.repeat('docs/members.md:add', {
+  await page.watch('docs/repair/alarms-and-credentials.md:alarms', { VIA }, /CORRUPT/);
+  await page.watch('docs/repair/README.md:quorum', { POD: VIA }, /Active Alarm/);
+  await page.follow('docs/repair/alarms-and-credentials.md:hashes', { VIA });
+  await page.follow('docs/repair/members.md:prepare');
+  await page.repeat('docs/repair/members.md:remove', { VIA, ID: id });
+  await page.repeat('docs/repair/alarms-and-credentials.md:disarm', { VIA });
+  await page.repeat('docs/repair/members.md:add', {
     VIA,
     POD: 'etcd-2',
     PVC: 'data-etcd-2',
@@ -47,21 +47,21 @@ async function exceedQuota(etcd: RepairedEtcd): Promise<void> {
 
 async function clearNoSpaceAlarm({ etcd, page }: Site): Promise<void> {
   await exceedQuota(etcd);
-  await page.watch('docs/alarms-and-credentials.md:alarms', { VIA }, /NOSPACE/);
-  await page.watch('docs/repair.md:quorum', { POD: VIA }, /Active Alarm/);
-  await page.follow('docs/alarms-and-credentials.md:nospace', {
+  await page.watch('docs/repair/alarms-and-credentials.md:alarms', { VIA }, /NOSPACE/);
+  await page.watch('docs/repair/README.md:quorum', { POD: VIA }, /Active Alarm/);
+  await page.follow('docs/repair/alarms-and-credentials.md:nospace', {
     VIA,
     REVISION: await etcd.readStatus(VIA, 'Revision'),
   });
-  await page.follow('docs/alarms-and-credentials.md:disarm', { VIA });
+  await page.follow('docs/repair/alarms-and-credentials.md:disarm', { VIA });
 }
 
 async function raiseQuota({ etcd, page }: Site): Promise<void> {
   await exceedQuota(etcd);
-  await page.watch('docs/alarms-and-credentials.md:alarms', { VIA }, /NOSPACE/);
+  await page.watch('docs/repair/alarms-and-credentials.md:alarms', { VIA }, /NOSPACE/);
   await etcd.kubectl('set', 'env', 'statefulset/etcd', '-c', 'etcd', 'ETCD_QUOTA_BACKEND_BYTES=1073741824');
   await etcd.kubectl('rollout', 'status', 'statefulset/etcd', '--timeout=5m');
-  await page.follow('docs/alarms-and-credentials.md:disarm', { VIA });
+  await page.follow('docs/repair/alarms-and-credentials.md:disarm', { VIA });
   await putMegabyte(etcd, 'large');
 }
 
@@ -83,15 +83,15 @@ async function correctLearner({ etcd, page }: Site): Promise<void> {
   const wrongUrl = etcd.getPeerUrl('etcd-3').replace(':2380', ':2390');
   const add = ['member', 'add', 'etcd-3', '--learner', `--peer-urls=${wrongUrl}`];
   await retry('etcd-3 is added', () => etcd.etcdctl(VIA, add));
-  const list = () => page.follow('docs/members.md:list', { VIA });
-  await page.repeat('docs/members.md:remove', { VIA, ID: findMemberRow(await list(), 'etcd-3').id });
-  await page.repeat('docs/members.md:learner', { VIA, POD: 'etcd-3', URL: etcd.getPeerUrl('etcd-3') });
+  const list = () => page.follow('docs/repair/members.md:list', { VIA });
+  await page.repeat('docs/repair/members.md:remove', { VIA, ID: findMemberRow(await list(), 'etcd-3').id });
+  await page.repeat('docs/repair/members.md:learner', { VIA, POD: 'etcd-3', URL: etcd.getPeerUrl('etcd-3') });
   const table = await list();
   assert.match(table, /etcd-3\.etcd.* true/);
-  await page.follow('docs/members.md:prepare');
+  await page.follow('docs/repair/members.md:prepare');
   await etcd.setInitialCluster([...etcd.members, 'etcd-3']);
   await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=4');
-  await page.repeat('docs/members.md:promote', { VIA, ID: findMemberRow(table, 'etcd-3').id });
+  await page.repeat('docs/repair/members.md:promote', { VIA, ID: findMemberRow(table, 'etcd-3').id });
   await etcd.awaitHealthyVoters(4);
 }
 
@@ -109,12 +109,12 @@ export const missing: Scenario = {
     await etcd.patchGuard({ suspend: false });
     await waitUntil('only etcd-0 runs', () => etcd.pods.size === 1 && etcd.isRunning('etcd-0'));
 
-    await page.watch('docs/repair.md:quorum', { POD: 'etcd-0' }, /is unhealthy.*context deadline exceeded/);
-    await page.follow('docs/lost-quorum.md:parallel', words);
-    await page.follow('docs/lost-quorum.md:recreate', words);
+    await page.watch('docs/repair/README.md:quorum', { POD: 'etcd-0' }, /is unhealthy.*context deadline exceeded/);
+    await page.follow('docs/repair/lost-quorum.md:parallel', words);
+    await page.follow('docs/repair/lost-quorum.md:recreate', words);
     await checkKeys(etcd, ['first']);
     await correctLearner(site);
-    await page.follow('docs/members.md:resume');
+    await page.follow('docs/repair/members.md:resume');
     // The final check expects the leader among the first three members.
     await transferLeadership(etcd, 'etcd-0');
   },

@@ -1,4 +1,4 @@
-// The commands of the runbooks, docs/operating.md, docs/members.md and related pages that run a program in a pod.
+// The commands of the runbooks, docs/operate/operating.md, docs/repair/members.md and related pages that run a program in a pod.
 import type { V1StatefulSet } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { fillIn, readBlock, type BlockId } from '../../../harness/docs/blocks.ts';
@@ -79,12 +79,12 @@ async function runInReplica(site: Site): Promise<void> {
   const replica = { POD: await kubectl('get', 'pods', ...selector, '-o', 'jsonpath={.items[0].metadata.name}') };
   const commands = [
     ...listExecCommands().filter((command) => !command.includes('etcdctl')),
-    readBlock('docs/operating.md:status'),
-    readBlock('docs/auto-protect.md:status'),
-    readBlock('docs/guard-down.md:ask-readiness'),
+    readBlock('docs/operate/operating.md:status'),
+    readBlock('docs/protect/auto-protect.md:status'),
+    readBlock('docs/operate/guard-down.md:ask-readiness'),
   ];
   for (const command of commands) await expectOutput(site, command, replica);
-  assert.match(await follow(site, 'docs/guard-down.md:look'), /Running[^]*"msg":/);
+  assert.match(await follow(site, 'docs/operate/guard-down.md:look'), /Running[^]*"msg":/);
   for (const command of listRunbookCommands('EtcdGuardReplicaDown.md')) {
     await site.terminal.paste(fillIn(command, replica));
   }
@@ -93,7 +93,7 @@ async function runInReplica(site: Site): Promise<void> {
 /** Runs `init` in etcd-guard's pod: for the namespace, for one etcd cluster, and for all namespaces. */
 async function recreateGuard({ etcd, terminal }: Site): Promise<void> {
   const init = readInlineCode('docs/runbooks/EtcdGuardUnguardedPods.md', 'kubectl exec', getNames(etcd));
-  for (const command of [init, readBlock('docs/etcdguard.md:create-guard', getNames(etcd))]) {
+  for (const command of [init, readBlock('docs/reference/etcdguard.md:create-guard', getNames(etcd))]) {
     await etcd.patchGuard({ policy: { deletionProtection: false } });
     await retry('the EtcdGuard is deleted', () => etcd.kubectl('delete', 'etcdguard', etcd.name));
     // Auto-protect may have created the EtcdGuard again meanwhile.
@@ -102,8 +102,10 @@ async function recreateGuard({ etcd, terminal }: Site): Promise<void> {
   }
   await etcd.patchGuard({ policy: { deletionProtection: true } });
 
-  const alias = `shopt -s expand_aliases\n${readBlock('docs/command-line.md:alias')}`;
-  const { stdout } = await terminal.attempt(alias + readInlineCode('docs/auto-protect.md', 'etcd-guard init -A'));
+  const alias = `shopt -s expand_aliases\n${readBlock('docs/reference/command-line.md:alias')}`;
+  const { stdout } = await terminal.attempt(
+    alias + readInlineCode('docs/protect/auto-protect.md', 'etcd-guard init -A'),
+  );
   assert.match(stdout, new RegExp(`kind: EtcdGuard\nmetadata:\n  name: etcd\n  namespace: ${etcd.namespace}\n`));
 }
 
@@ -142,8 +144,12 @@ export const options: Scenario = {
     await enableAuthentication(etcd, password);
     etcd.etcdctlFlags.push(`--user=root:${password}`);
     await settle(etcd);
-    const login = readBlock('docs/repair.md:login', { NS: etcd.namespace, SECRET: 'etcd-login', KEY: 'password' });
-    const flags = [readBlock('docs/repair.md:tls').trim(), login.trim()];
+    const login = readBlock('docs/repair/README.md:login', {
+      NS: etcd.namespace,
+      SECRET: 'etcd-login',
+      KEY: 'password',
+    });
+    const flags = [readBlock('docs/repair/README.md:tls').trim(), login.trim()];
     await runEtcdctl(site, flags);
     await logInWithoutQuorum(site, flags);
   },
@@ -169,11 +175,13 @@ async function addFourthMember(etcd: RepairedEtcd): Promise<string> {
 /** Copies the database into old.db. */
 async function copyDatabase(site: Site, startReader: string): Promise<void> {
   await site.terminal.paste(startReader);
-  const find = readBlock('docs/deletion-protection.md:find-database', getNames(site.etcd));
+  const find = readBlock('docs/protect/deletion-protection.md:find-database', getNames(site.etcd));
   const { stdout, output } = await site.terminal.attempt(find);
   const [FILE] = /^\/old\/.+/m.exec(stdout) ?? [];
   assert.ok(FILE, `the database was not found:\n${output}`);
-  const hashes = (await follow(site, 'docs/deletion-protection.md:copy-database', { FILE })).match(/^[\da-f]{64}/gm);
+  const hashes = (await follow(site, 'docs/protect/deletion-protection.md:copy-database', { FILE })).match(
+    /^[\da-f]{64}/gm,
+  );
   assert.ok(hashes?.length === 2 && hashes[0] === hashes[1], 'the copy has another hash');
 }
 
@@ -198,20 +206,20 @@ async function giveToRoot(etcd: RepairedEtcd, claimName: string): Promise<void> 
 async function readUnusedClaim(site: Site, PVC: string): Promise<void> {
   const { etcd } = site;
   const readStart = (UID: string): string =>
-    readBlock('docs/deletion-protection.md:start-reader', { NS: etcd.namespace, PVC, UID });
+    readBlock('docs/protect/deletion-protection.md:start-reader', { NS: etcd.namespace, PVC, UID });
   await copyDatabase(site, readStart('65532'));
   await giveToRoot(etcd, PVC);
   await copyDatabase(site, readStart('0').replace(' runAsNonRoot: true,', ''));
 }
 
-/** etcdutl accepts a plain copy of the database only with the flag that docs/deletion-protection.md names. */
+/** etcdutl accepts a plain copy of the database only with the flag that docs/protect/deletion-protection.md names. */
 async function restoreWithEtcdutl(etcd: RepairedEtcd): Promise<void> {
   const restore = (directory: string, ...flags: readonly string[]): Promise<string> => {
     const command = ['etcdutl', 'snapshot', 'restore', '/var/lib/etcd/data/member/snap/db', ...flags];
     return etcd.kubectl('exec', 'etcd-0', '--', ...command, `--data-dir=/var/lib/etcd/${directory}`);
   };
   await assert.rejects(restore('refused'), /missing hash/);
-  await restore('copy', readInlineCode('docs/deletion-protection.md', '--skip-hash-check'));
+  await restore('copy', readInlineCode('docs/protect/deletion-protection.md', '--skip-hash-check'));
 }
 
 export const shrink: Scenario = {
@@ -225,18 +233,20 @@ export const shrink: Scenario = {
     const members = await addFourthMember(etcd);
     await etcd.patchGuard({ members: { voters: 4 } });
 
-    const { id } = findMemberRow(await follow(site, 'docs/members.md:list'), 'etcd-3');
+    const { id } = findMemberRow(await follow(site, 'docs/repair/members.md:list'), 'etcd-3');
     // etcd changes its member list only once all members have been connected for five seconds.
-    await retry('etcd-3 is removed', () => follow(site, 'docs/members.md:remove-member', { ID: id, COUNT: '3' }));
+    await retry('etcd-3 is removed', () =>
+      follow(site, 'docs/repair/members.md:remove-member', { ID: id, COUNT: '3' }),
+    );
     await waitUntil('etcd-3 is gone', () => !etcd.pods.has('etcd-3'));
     await readUnusedClaim(site, PVC);
-    await follow(site, 'docs/members.md:delete-pvc', { PVC });
+    await follow(site, 'docs/repair/members.md:delete-pvc', { PVC });
     assert.equal(await etcd.kubectl('get', 'pvc', PVC, '--ignore-not-found'), '');
     await waitUntil('a voter is missed', async () => (await etcd.kubectl('get', 'etcdguards')).includes('VotersLost'));
     await etcd.patchGuard({ members: { voters: 3 } });
-    await follow(site, 'docs/members.md:hold');
+    await follow(site, 'docs/repair/members.md:hold');
     await etcd.kubectl('set', 'env', 'statefulset/etcd', `ETCD_INITIAL_CLUSTER=${members}`);
-    await follow(site, 'docs/members.md:resume');
+    await follow(site, 'docs/repair/members.md:resume');
     await etcd.awaitHealthyVoters(3);
     await checkKeys(etcd, ['first']);
 

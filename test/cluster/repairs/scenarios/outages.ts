@@ -52,7 +52,7 @@ export const stale: Scenario = {
     await runInData(etcd, 'etcd-0', 'chmod 700 member');
     await runInData(etcd, 'etcd-2', 'chmod 700 member');
     await restore.expect(UNCHANGED, /etcd-0 has newer data/, ['--from', 'etcd-1', '--yes']);
-    await page.follow('docs/lost-quorum.md:survivor', { POD: 'etcd-0' }, { input: 'YES\r\n' });
+    await page.follow('docs/repair/lost-quorum.md:survivor', { POD: 'etcd-0' }, { input: 'YES\r\n' });
     await awaitObjects(etcd, before);
   },
 };
@@ -70,7 +70,7 @@ export const killed: Scenario = {
     await crash(etcd, 'etcd-2', 'for file in member/wal/*.wal; do echo damaged >$file; done');
     const before = await describeObjects(etcd);
 
-    const listing = await page.follow('docs/lost-quorum.md:show');
+    const listing = await page.follow('docs/repair/lost-quorum.md:show');
     assert.match(listing, /etcd-1 has the most data/);
     assert.match(listing, /etcd-2 can't be compared: its WAL/);
     await restore.expect(DONE, /Restored/, forceFrom('etcd-1'));
@@ -112,7 +112,7 @@ export const snapshot: Scenario = {
     const isBumped = Number(await etcd.readStatus('store-0', 'Revision')) > 1_000_000_000;
     if (!isBumped) assert.match(output, /can't bump the revision/);
 
-    await page.follow('docs/lost-quorum.md:undo', {}, { input: 'y\n' });
+    await page.follow('docs/repair/lost-quorum.md:undo', {}, { input: 'y\n' });
     await awaitObjects(etcd, before);
   },
 };
@@ -123,7 +123,7 @@ export const volumes: Scenario = {
   keeps: ['first'],
   async run({ etcd, restore, page }) {
     await install(etcd, { sidecar: true });
-    await page.follow('docs/members.md:hold');
+    await page.follow('docs/repair/members.md:hold');
     await etcd.setInitialCluster(['etcd-2']);
     await loseVolume(etcd);
     const lost = await restore.expect(UNCHANGED, /data-etcd-2 has lost its PersistentVolume/, [
@@ -144,7 +144,7 @@ export const volumes: Scenario = {
     assert.match(corrupt, /etcd-2 .* another cluster/);
 
     await restore.expect(UNCHANGED, /the answer was not yes/, ['--from', 'etcd-0', '--force'], { answer: 'no' });
-    await page.follow('docs/members.md:stray', { VIA: 'etcd-0' }, { input: 'yes\n' });
-    await page.follow('docs/members.md:resume');
+    await page.follow('docs/repair/members.md:stray', { VIA: 'etcd-0' }, { input: 'yes\n' });
+    await page.follow('docs/repair/members.md:resume');
   },
 };

@@ -14,7 +14,7 @@ import { VIA } from '../steps.ts';
 
 const ENDPOINTS_OPTION = /--endpoints=\S+ /;
 const USER_OPTION = /--user=.*\)"/;
-const CERTIFICATE_OPTIONS = readBlock('docs/repair.md:tls').trim().replace(ENDPOINTS_OPTION, '');
+const CERTIFICATE_OPTIONS = readBlock('docs/repair/README.md:tls').trim().replace(ENDPOINTS_OPTION, '');
 
 async function logInForProbes(etcd: RepairedEtcd): Promise<void> {
   const flags = CERTIFICATE_OPTIONS.split(' ');
@@ -33,8 +33,11 @@ async function logInForProbes(etcd: RepairedEtcd): Promise<void> {
 /** Takes step 3 of "A new password", which works only without the two options that the pod sets. */
 async function changePassword({ etcd, terminal }: Site): Promise<void> {
   const words = { NS: etcd.namespace, VIA, USER: 'root', SECRET: 'etcd-login', KEY: 'password', FILE: 'new.txt' };
-  const tls = readBlock('docs/repair.md:tls').trim();
-  const commands = readBlock('docs/alarms-and-credentials.md:password', words).replace('etcdctl', `etcdctl ${tls}`);
+  const tls = readBlock('docs/repair/README.md:tls').trim();
+  const commands = readBlock('docs/repair/alarms-and-credentials.md:password', words).replace(
+    'etcdctl',
+    `etcdctl ${tls}`,
+  );
   writeFileSync(join(terminal.directory, words.FILE), 'latest\n');
   await assert.rejects(terminal.paste(commands.replace(USER_OPTION, '')), /conflicting env.*ETCDCTL_ENDPOINTS/);
   await assert.rejects(terminal.paste(commands.replace(ENDPOINTS_OPTION, '')), /conflicting env.*ETCDCTL_USER/);
@@ -52,13 +55,13 @@ export const probes: Scenario = {
     await logInForProbes(etcd);
     await switchToOrderedReady(etcd);
 
-    await page.follow('docs/lost-quorum.md:parallel', { FILE: 'statefulset.yaml' });
-    await page.follow('docs/lost-quorum.md:recreate', { FILE: 'statefulset.yaml' });
+    await page.follow('docs/repair/lost-quorum.md:parallel', { FILE: 'statefulset.yaml' });
+    await page.follow('docs/repair/lost-quorum.md:recreate', { FILE: 'statefulset.yaml' });
     await changePassword(site);
     // A slow reader comes to the next step only now.
     await waitUntil('no pod is ready', () => !etcd.members.some((pod) => isReady(etcd.pods.get(pod))));
-    await page.follow('docs/alarms-and-credentials.md:restart');
+    await page.follow('docs/repair/alarms-and-credentials.md:restart');
     page.addOptions('etcdctl', CERTIFICATE_OPTIONS);
-    for (const POD of etcd.members) await page.watch('docs/repair.md:quorum', { POD }, /is healthy/);
+    for (const POD of etcd.members) await page.watch('docs/repair/README.md:quorum', { POD }, /is healthy/);
   },
 };

@@ -58,9 +58,9 @@ export const quota: Scenario = {
     const { etcd, restore, page } = site;
     const limit = ['--', '--quota-backend-bytes=4194304'];
     await install(etcd, { pod: { securityContext: { runAsUser: 0 } } });
-    await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'small.db' });
+    await page.follow('docs/repair/README.md:save', { POD: 'etcd-0', FILE: 'small.db' });
     await writeMegabytes(etcd, 6);
-    await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'large.db' });
+    await page.follow('docs/repair/README.md:save', { POD: 'etcd-0', FILE: 'large.db' });
     await restore.expectRefusal(/--quota-backend-bytes/, [...forceSnapshot('large.db'), ...limit]);
     const restored = await restore.expect(DONE, /Restored/, [...forceSnapshot('small.db'), ...limit]);
     await deleteOldData(site, restored, 'baseline');
@@ -103,7 +103,7 @@ export const replaced: Scenario = {
     const volume = await etcd.kubectl('get', 'pvc', 'data-etcd-2', '-o', 'jsonpath={.spec.volumeName}');
     const release = { spec: { persistentVolumeReclaimPolicy: 'Delete' } };
     defer(() => etcd.cluster.patch(`/api/v1/persistentvolumes/${volume}`, release));
-    await page.follow('docs/members.md:replace', { POD: 'etcd-2' }, { input: 'yes\n' });
+    await page.follow('docs/repair/members.md:replace', { POD: 'etcd-2' }, { input: 'yes\n' });
     await awaitKeys(etcd, 'etcd-2', 'since');
     await restore.expectRefusal(/is gone from etcd-2/, UNDO);
   },

@@ -1,4 +1,4 @@
-// The variants of "Replace a member by hand" in docs/members.md.
+// The variants of "Replace a member by hand" in docs/repair/members.md.
 import type { V1ConfigMap } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { stringify } from 'yaml';
@@ -28,10 +28,10 @@ export const declined: Scenario = {
     const { etcd, page } = site;
     await install(etcd);
     await transferLeadership(etcd, VIA);
-    await page.follow('docs/members.md:prepare');
+    await page.follow('docs/repair/members.md:prepare');
     for (const answers of ['n n n', 'n y n', 'y y y', 'y n y', 'y y n', 'y y y']) {
       const words = await removeMember(site, 'etcd-2');
-      const output = await page.follow('docs/members.md:add', words, answerPrompts(...answers.split(' ')));
+      const output = await page.follow('docs/repair/members.md:add', words, answerPrompts(...answers.split(' ')));
       assert.deepEqual(output.match(/deletion is cancelled/g)?.length, answers.match(/n/g)?.length);
       await pause(RESTART_SECONDS * 1_000);
       await etcd.etcdctl(VIA, ['put', 'answers', answers]);
@@ -54,14 +54,14 @@ export const five: Scenario = {
     await etcd.kubectl('annotate', 'pod', VIA, '--overwrite', 'kubectl.kubernetes.io/default-container=sidecar');
 
     page.addOptions('kubectl exec VIA', '-c CONTAINER');
-    await page.follow('docs/members.md:prepare');
+    await page.follow('docs/repair/members.md:prepare');
     const first = await removeMember(site, 'etcd-3');
     const second = await removeMember(site, 'etcd-4');
     await etcd.setInitialCluster(etcd.members.slice(0, 4));
-    await page.repeat('docs/members.md:add', first);
+    await page.repeat('docs/repair/members.md:add', first);
     await etcd.awaitHealthyVoters(4);
     await etcd.setInitialCluster(etcd.members);
-    await page.repeat('docs/members.md:add', second);
+    await page.repeat('docs/repair/members.md:add', second);
     await resumeUpdates(site);
   },
 };
@@ -74,7 +74,7 @@ export const stray: Scenario = {
     const { etcd, page } = site;
     await install(etcd);
     await transferLeadership(etcd, VIA);
-    await page.follow('docs/members.md:hold');
+    await page.follow('docs/repair/members.md:hold');
     await etcd.setInitialCluster(['etcd-2']);
     await etcd.breakGlass('pvc', 'data-etcd-2');
     await etcd.breakGlass('pod', 'etcd-2');
@@ -83,11 +83,11 @@ export const stray: Scenario = {
     await retry('etcd-2 takes a write', () => etcd.etcdctl('etcd-2', ['put', 'kept/stray', 'yes']));
 
     await etcd.setInitialCluster(etcd.members);
-    await page.follow('docs/members.md:prepare');
+    await page.follow('docs/repair/members.md:prepare');
     const words = await removeMember(site, 'etcd-2');
     await etcd.breakGlass('pvc', 'data-etcd-2');
     await etcd.breakGlass('pod', 'etcd-2');
-    await page.follow('docs/members.md:add', words);
+    await page.follow('docs/repair/members.md:add', words);
     await resumeUpdates(site);
   },
 };
@@ -107,14 +107,14 @@ export const bitnami: Scenario = {
     await loseVolume(etcd);
 
     const login = { SECRET: 'etcd-login', KEY: String.raw`root\.password` };
-    page.addOptions('etcdctl', readBlock('docs/repair.md:login', login));
-    await page.follow('docs/members.md:prepare');
+    page.addOptions('etcdctl', readBlock('docs/repair/README.md:login', login));
+    await page.follow('docs/repair/members.md:prepare');
     const { metadata } = await etcd.readPod('etcd-2');
-    await page.follow('docs/members.md:pending', words);
+    await page.follow('docs/repair/members.md:pending', words);
     await waitUntil('etcd-2 is replaced', async () => (await etcd.readPod('etcd-2')).metadata?.uid !== metadata?.uid);
-    const { id, peerUrl } = findMemberRow(await page.follow('docs/members.md:list', words), 'etcd-2');
+    const { id, peerUrl } = findMemberRow(await page.follow('docs/repair/members.md:list', words), 'etcd-2');
     page.addOptions('kubectl delete', '--interactive=false');
-    const output = await page.follow('docs/members.md:bitnami', { ...words, ID: id }, answerPrompts());
+    const output = await page.follow('docs/repair/members.md:bitnami', { ...words, ID: id }, answerPrompts());
     assert.doesNotMatch(output, /Do you want to continue/);
     await retry('etcd-2 is added', () => etcd.etcdctl(VIA, ['member', 'add', 'etcd-2', `--peer-urls=${peerUrl}`]));
     await resumeUpdates(site);
@@ -161,15 +161,15 @@ export const configured: Scenario = {
     });
     await transferLeadership(etcd, VIA);
     const names = { NAME: etcd.name, NS: etcd.namespace };
-    const printStrategy = readInlineCode('docs/members.md', 'kubectl get statefulset', names);
+    const printStrategy = readInlineCode('docs/repair/members.md', 'kubectl get statefulset', names);
     const before = await terminal.paste(printStrategy);
     assert.match(before, /"partition":1/);
 
-    await page.follow('docs/members.md:hold');
+    await page.follow('docs/repair/members.md:hold');
     await writeConfigFile(etcd, 'existing');
-    await page.repeat('docs/members.md:add', await removeMember(site, 'etcd-2'));
+    await page.repeat('docs/repair/members.md:add', await removeMember(site, 'etcd-2'));
     await awaitGuarded(etcd);
-    page.addOptions('"type":"RollingUpdate"', readInlineCode('docs/members.md', ',"rollingUpdate"'));
+    page.addOptions('"type":"RollingUpdate"', readInlineCode('docs/repair/members.md', ',"rollingUpdate"'));
     await resumeUpdates(site);
     assert.equal(await terminal.paste(printStrategy), before);
   },

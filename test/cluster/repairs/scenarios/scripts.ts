@@ -20,7 +20,7 @@ const WITH_HOOK: Variant = {
   pod: { terminationGracePeriodSeconds: 10 },
 };
 
-/** Runs the command for step 1 of "Change the pod template" in docs/restore.md, which the restore has printed. */
+/** Runs the command for step 1 of "Change the pod template" in docs/reference/restore.md, which the restore has printed. */
 async function holdUpdates({ terminal }: Site, refusal: string): Promise<void> {
   const hold = findPrintedBlocks(refusal).find((block) => block.includes('OnDelete'));
   await terminal.paste(hold ?? assert.fail('the restore has printed no change of the strategy'));
@@ -50,16 +50,16 @@ export const unhooked: Scenario = {
     await holdUpdates(site, await restore.expectRefusal(/preStop/, forceFrom('etcd-0')));
     const patch = [{ op: 'remove', path: '/spec/template/spec/containers/0/lifecycle' }];
     await etcd.kubectl('patch', 'statefulset', 'etcd', '--type=json', '-p', JSON.stringify(patch));
-    await page.follow('docs/members.md:prepare');
+    await page.follow('docs/repair/members.md:prepare');
     for (const pod of etcd.members) {
       const via = pod === 'etcd-0' ? 'etcd-1' : 'etcd-0';
       await transferLeadership(etcd, via);
-      await page.repeat('docs/members.md:add', await removeMember(site, pod, via));
+      await page.repeat('docs/repair/members.md:add', await removeMember(site, pod, via));
       await awaitKeys(etcd, pod, 'first');
       await awaitGuarded(etcd);
     }
     await restore.expect(DONE, /Restored/, forceFrom('etcd-0'));
-    await page.follow('docs/members.md:resume');
+    await page.follow('docs/repair/members.md:resume');
   },
 };
 
@@ -78,7 +78,10 @@ export const forced: Scenario = {
     await awaitKeys(etcd, 'etcd-0', 'first');
     await crash(etcd, 'etcd-1');
     await crash(etcd, 'etcd-2');
-    const printLog = readInlineCode('docs/lost-quorum.md', 'kubectl logs', { POD: 'etcd-2', NS: etcd.namespace });
+    const printLog = readInlineCode('docs/repair/lost-quorum.md', 'kubectl logs', {
+      POD: 'etcd-2',
+      NS: etcd.namespace,
+    });
     await retry('the log has the cause', async () => assert.match(await terminal.paste(printLog), /proxy/));
     // Somebody has tried to bring etcd back with that flag.
     await etcd.setStrategy({ type: 'OnDelete', rollingUpdate: null });
@@ -89,10 +92,10 @@ export const forced: Scenario = {
     await setEnv('ETCD_FORCE_NEW_CLUSTER-');
     await replacePod('etcd-1');
     await replacePod('etcd-2');
-    await page.follow('docs/repair.md:save', { POD: 'etcd-0', FILE: 'saved.db' });
-    await page.follow('docs/overrides.md:break-glass', { POD: 'etcd-0', REASON: 'new template' });
+    await page.follow('docs/repair/README.md:save', { POD: 'etcd-0', FILE: 'saved.db' });
+    await page.follow('docs/operate/overrides.md:break-glass', { POD: 'etcd-0', REASON: 'new template' });
     await replacePod('etcd-0');
-    await page.follow('docs/lost-quorum.md:survivor', { POD: 'etcd-0' }, { input: 'yes\n' });
+    await page.follow('docs/repair/lost-quorum.md:survivor', { POD: 'etcd-0' }, { input: 'yes\n' });
     await resumeUpdates(site);
   },
 };
@@ -121,7 +124,7 @@ export const recovery: Scenario = {
       await awaitGuarded(etcd);
     }
     await restore.expect(DONE, /Restored/, forceFrom('etcd-0'));
-    await page.follow('docs/members.md:resume');
+    await page.follow('docs/repair/members.md:resume');
   },
 };
 
@@ -162,7 +165,7 @@ export const guessed: Scenario = {
 
     await runInData(etcd, 'etcd-2', 'mkdir ../elsewhere; cp -r member ../elsewhere');
     await restore.expect(UNCHANGED, /-- --data-dir=/, forceFrom('etcd-0'));
-    const flag = readInlineCode('docs/restore.md', '-- --data-dir', { PATH: '/var/lib/etcd/data' });
+    const flag = readInlineCode('docs/reference/restore.md', '-- --data-dir', { PATH: '/var/lib/etcd/data' });
     await restore.expect(DONE, /Restored/, [...forceFrom('etcd-0'), ...flag.split(' ')]);
   },
 };

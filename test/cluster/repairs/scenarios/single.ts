@@ -14,10 +14,10 @@ const UNTIL = 'etcd-guard.io/break-glass-until';
 
 /** Returns the output of the restore. */
 async function restoreOneMember({ etcd, page }: Site): Promise<string> {
-  await page.follow('docs/repair.md:save', { POD: VIA, FILE: 'saved.db' });
-  await page.follow('docs/lost-quorum.md:shrink');
+  await page.follow('docs/repair/README.md:save', { POD: VIA, FILE: 'saved.db' });
+  await page.follow('docs/repair/lost-quorum.md:shrink');
   await waitUntil('only etcd-0 is left', () => etcd.pods.size === 1);
-  const output = await page.follow('docs/lost-quorum.md:other', { FILE: 'saved.db' }, { input: 'yes\n' });
+  const output = await page.follow('docs/repair/lost-quorum.md:other', { FILE: 'saved.db' }, { input: 'yes\n' });
   await etcd.awaitHealthyVoters(1);
   return output;
 }
@@ -31,13 +31,13 @@ async function moveAside({ etcd, page }: Site, claim: string): Promise<void> {
   const volumePath = `/api/v1/persistentvolumes/${words.VOLUME}`;
   defer(() => cluster.patch(volumePath, { spec: { persistentVolumeReclaimPolicy: 'Delete' } }));
 
-  await page.follow('docs/lost-quorum.md:aside', words, answerPrompts('n'));
+  await page.follow('docs/repair/lost-quorum.md:aside', words, answerPrompts('n'));
   const expiresAtMs = Date.parse((await readClaim()).metadata?.annotations?.[UNTIL] ?? '');
   assert.ok(expiresAtMs <= Date.now() + 15 * 60_000, 'the override does not expire within 15 minutes');
   await etcd.kubectl('annotate', 'pvc', claim, '--overwrite', `${UNTIL}=${new Date(0).toISOString()}`);
   await assert.rejects(cluster.request('DELETE', `${claimPath}?dryRun=All`), /denied the request/);
 
-  await page.follow('docs/lost-quorum.md:aside', words, answerPrompts('y'));
+  await page.follow('docs/repair/lost-quorum.md:aside', words, answerPrompts('y'));
   assert.equal(await cluster.find(claimPath), undefined);
   await waitUntil(`the volume of ${claim} is retained`, async () => {
     return (await cluster.request<V1PersistentVolume>('GET', volumePath)).status?.phase === 'Released';
@@ -48,12 +48,12 @@ async function moveAside({ etcd, page }: Site, claim: string): Promise<void> {
 async function scaleUpByMistake({ etcd, page, terminal }: Site): Promise<void> {
   await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=3');
   await retry('etcd-2 takes a write', () => etcd.etcdctl('etcd-2', ['put', 'kept/stray', 'yes']));
-  const list = readInlineCode('docs/members.md', 'kubectl exec NAME-0', { NAME: etcd.name, NS: etcd.namespace });
+  const list = readInlineCode('docs/repair/members.md', 'kubectl exec NAME-0', { NAME: etcd.name, NS: etcd.namespace });
   assert.equal((await terminal.paste(list)).match(/started/g)?.length, 1);
-  await page.follow('docs/overrides.md:suspend');
+  await page.follow('docs/operate/overrides.md:suspend');
   await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=1');
   await waitUntil('only etcd-0 is left', () => etcd.pods.size === 1);
-  await page.follow('docs/overrides.md:resume');
+  await page.follow('docs/operate/overrides.md:resume');
   for (const claim of ['data-etcd-1', 'data-etcd-2']) {
     await etcd.breakGlass('pvc', claim);
     await etcd.kubectl('delete', 'pvc', claim);
@@ -74,10 +74,10 @@ export const single: Scenario = {
     await moveAside(site, 'data-etcd-2');
     await scaleUpByMistake(site);
 
-    await page.follow('docs/members.md:hold');
+    await page.follow('docs/repair/members.md:hold');
     await etcd.setStateFlag('existing');
-    await page.follow('docs/lost-quorum.md:scale');
-    await page.follow('docs/lost-quorum.md:regrow', {}, { input: 'yes\n' });
+    await page.follow('docs/repair/lost-quorum.md:scale');
+    await page.follow('docs/repair/lost-quorum.md:regrow', {}, { input: 'yes\n' });
     await resumeUpdates(site);
   },
 };

@@ -59,16 +59,16 @@ export const login: Scenario = {
   },
 };
 
-/** Follows docs/command-line.md with the alias. */
+/** Follows docs/reference/command-line.md with the alias. */
 async function useAlias({ etcd, terminal }: Site): Promise<void> {
   // An interactive shell expands aliases by default.
   const paste = (commands: string): Promise<string> =>
-    terminal.paste(`shopt -s expand_aliases\n${readBlock('docs/command-line.md:alias')}${commands}`);
+    terminal.paste(`shopt -s expand_aliases\n${readBlock('docs/reference/command-line.md:alias')}${commands}`);
   const NS = etcd.namespace;
   assert.match(await paste(`etcd-guard status -n ${NS}`), /3\/3/);
 
   const leader = await waitUntil('the status has a leader', async () => (await etcd.readGuard())?.status?.leader);
-  await terminal.paste(readBlock('docs/command-line.md:handoff', { POD: leader, NS }));
+  await terminal.paste(readBlock('docs/reference/command-line.md:handoff', { POD: leader, NS }));
   const leaderId = await etcd.readField(leader, ['endpoint', 'status'], 'Leader');
   assert.notEqual(leaderId, await etcd.readStatus(leader, 'MemberID'));
 
@@ -90,7 +90,7 @@ async function awaitHealthy({ terminal }: Site, count: number): Promise<void> {
 
 async function addMemberWithTls({ terminal }: Site, example: RepairedEtcd): Promise<void> {
   const page = new Page(example, terminal);
-  page.addOptions('etcdctl', readBlock('docs/repair.md:tls'));
+  page.addOptions('etcdctl', readBlock('docs/repair/README.md:tls'));
   await addMember(example, page, 'etcd-3', 'https');
 }
 
