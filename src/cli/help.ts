@@ -59,8 +59,7 @@ function formatOption(option: Option): string {
     ...(repeatable === true ? ['repeatable'] : []),
     ...(defaultValue === undefined ? [] : [`default ${defaultValue}`]),
   ];
-  // Strip Markdown links and backticks.
-  const description = option.description.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').replaceAll('`', '');
+  const description = option.description.replaceAll('`', '');
   const [first = '', ...others] = description.split('\n');
   const firstWithNotes = notes.length === 0 ? first : `${first} (${notes.join(', ')})`;
   const lines = [firstWithNotes, ...others].flatMap((part) => wrapParagraph(part, WIDTH - DESCRIPTION_COLUMN));

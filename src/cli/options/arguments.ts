@@ -25,7 +25,7 @@ export interface Option extends Completable {
   readonly synonyms?: Readonly<Record<string, string>>;
   /** --help lists these apart from the command's own options. */
   readonly isForConnection?: true;
-  /** The description, in Markdown. --help strips links and backticks. */
+  /** The description. --help strips its backticks. */
   readonly description: string;
 }
 

@@ -36,7 +36,7 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid E
 `,
   options: defineOptions({
     '--guards FILE': [
-      'read EtcdGuard [documents](reference/etcdguard.md#from-files) from FILE instead of from Kubernetes; reloaded when the file changes',
+      'read EtcdGuard documents from FILE instead of from Kubernetes; reloaded when the file changes',
       { repeatable: true },
     ],
     '--kubeconfig FILE':
@@ -47,15 +47,12 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid E
     ],
     '--listen HOST:PORT': ['the HTTPS address of the webhook; port 0 picks a free port', { default: '0.0.0.0:8443' }],
     '--metrics-listen HOST:PORT': [
-      'the address for [metrics](operate/metrics.md), health checks and the status page, over plain HTTP',
+      'the address for metrics, health checks and the status page, over plain HTTP',
       { default: '0.0.0.0:8080' },
     ],
-    '--status-page on|off': [
-      'serve the [status page](reference/observability.md#status-page) at `/` on the metrics port',
-      { choices: ON_OFF, default: 'on' },
-    ],
+    '--status-page on|off': ['serve the status page at `/` on the metrics port', { choices: ON_OFF, default: 'on' }],
     '--tls-cert FILE':
-      'the serving certificate in PEM format; reloaded when it changes. Without this flag, etcd-guard [generates a certificate](operate/certificates.md), stores it in a Secret, renews it before it expires, and writes the caBundle of its webhooks. With `--guards`, a generated certificate is kept only in memory',
+      'the serving certificate in PEM format; reloaded when it changes. Without this flag, etcd-guard generates a certificate, stores it in a Secret, renews it before it expires, and writes the caBundle of its webhooks. With `--guards`, a generated certificate is kept only in memory',
     '--tls-key FILE': 'the private key for `--tls-cert`; reloaded when it changes',
     '--certificate-secret NAME': [
       'the Secret for the generated certificate, shared by all replicas',
@@ -72,38 +69,32 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid E
     '-n, --namespace NS':
       "the namespace of the certificate's Secret and of the Service (default: `POD_NAMESPACE`, then the namespace of the service account or kubeconfig, then etcd-guard). EtcdGuards are always read from all namespaces",
     '--client-ca FILE':
-      'accept admission requests only with a [client certificate](operate/security.md#client-certificates-for-reviews) signed by this CA (PEM format; reloaded when it changes). The API servers must be configured to present such a certificate',
+      'accept admission requests only with a client certificate signed by this CA (PEM format; reloaded when it changes). The API servers must be configured to present such a certificate',
     '--client-name NAME': ['accept only client certificates with this common name or DNS name', { repeatable: true }],
-    '--metrics-tls-cert FILE':
-      'serve [HTTPS on the metrics port](operate/security.md#tls-and-a-token-for-the-metrics-port) with this certificate; reloaded when it changes',
+    '--metrics-tls-cert FILE': 'serve HTTPS on the metrics port with this certificate; reloaded when it changes',
     '--metrics-tls-key FILE': 'the private key for `--metrics-tls-cert`; reloaded when it changes',
     '--metrics-token-file FILE':
       'require this bearer token (reloaded when it changes) for everything on the metrics port except `/healthz` and `/readyz`',
     '--control-plane-cert FILE':
-      "the client certificate for the etcd of this node's [control plane](protect/control-plane.md); reloaded when it changes. Used by EtcdGuards with `members.tls.fromNode`",
+      "the client certificate for the etcd of this node's control plane; reloaded when it changes. Used by EtcdGuards with `members.tls.fromNode`",
     '--control-plane-key FILE': 'the private key for `--control-plane-cert`; reloaded when it changes',
     '--control-plane-ca FILE': "the CA of the control plane's etcd; reloaded when it changes",
-    '--log-level LEVEL': [
-      '[debug, info, warn or error](reference/observability.md#logs)',
-      { choices: LOG_LEVELS, default: 'info' },
-    ],
+    '--log-level LEVEL': ['debug, info, warn or error', { choices: LOG_LEVELS, default: 'info' }],
     '--log-format FORMAT': ['json or pretty (default: pretty on a terminal, else json)', { choices: LOG_FORMATS }],
     '--shutdown-delay DURATION': [
-      'how long to keep serving [after SIGTERM](install/upgrading.md#upgrade), while reporting not ready',
+      'how long to keep serving after SIGTERM, while reporting not ready',
       { default: '5s' },
     ],
     '--exclusive-locks':
-      'also enforce [ExclusiveLocks](protect/locks.md), at `/lock`. Not available with `--guards`. The component exclusive-locks sets this flag',
+      'also enforce ExclusiveLocks, at `/lock`. Not available with `--guards`. The component exclusive-locks sets this flag',
     '--role-labels':
-      "label each member's pod with etcd-guard.io/role (leader, follower or learner), for [admission policies](operate/guard-down.md#fallback-policy), which can't query etcd; requires the permission to patch pods",
+      "label each member's pod with etcd-guard.io/role (leader, follower or learner), for admission policies, which can't query etcd; requires the permission to patch pods",
     '--injection':
-      'apply spec.inject to new pods, at `/mutate`, and maintain their readiness gates; requires the component injection ([docs/protect/injection.md](protect/injection.md))',
-    '--auto-protect':
-      '[create an EtcdGuard](protect/auto-protect.md) for each etcd cluster that has none; requires the component auto-protect',
+      'apply spec.inject to new pods, at `/mutate`, and maintain their readiness gates; requires the component injection (docs/protect/injection.md)',
+    '--auto-protect': 'create an EtcdGuard for each etcd cluster that has none; requires the component auto-protect',
     '--auto-protect-secrets':
-      'let auto-protect [read all Secrets](operate/security.md#auto-protect) to find certificates and passwords. No password is then sent to `members.addresses`. Requires the component auto-protect-secrets',
-    '--auto-protect-deletion-protection':
-      'turn on [deletion protection](protect/deletion-protection.md) in the EtcdGuards that auto-protect creates',
+      'let auto-protect read all Secrets to find certificates and passwords. No password is then sent to `members.addresses`. Requires the component auto-protect-secrets',
+    '--auto-protect-deletion-protection': 'turn on deletion protection in the EtcdGuards that auto-protect creates',
     '--auto-protect-limit NUMBER': [
       'the maximum number of EtcdGuards that auto-protect creates in one namespace',
       { default: '100' },
