@@ -27,6 +27,10 @@ jobs:
             nodes: power-loss partition both-replicas-lost restart-all
           - name: late statuses, TLS and overrides
             nodes: slow-hook slow-hook-on-pvc tls-for-peers tls-for-clients abandoned-recovery
+          - name: replacements
+            nodes: replace-leader replace-wiped replace-terminating replace-on-empty-dir replace-on-lost-node
+          - name: disturbed replacements
+            nodes: replace-killed replace-removed replace-reverted
           - name: repairs with spare nodes
             nodes: repair-one-lost repair-two-lost repair-two-cut-off
           - name: repairs without spare nodes

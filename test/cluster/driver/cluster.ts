@@ -25,11 +25,11 @@ export class Cluster {
     throw new Error((await proxy).message);
   }
 
-  async request<T>(method: string, path: string, body?: object, type = 'json'): Promise<T> {
+  async request<T>(method: string, path: string, body?: object, headers: Record<string, string> = {}): Promise<T> {
     getScope().signal.throwIfAborted();
     const response = await fetch(this.#url + path, {
       method,
-      headers: { 'content-type': `application/${type}` },
+      headers: { 'content-type': 'application/json', ...headers },
       signal: AbortSignal.timeout(20_000),
       ...(body && { body: JSON.stringify(body) }),
     });
@@ -53,13 +53,15 @@ export class Cluster {
   }
 
   async patch(path: string, body: object): Promise<void> {
-    await this.request('PATCH', path, body, 'merge-patch+json');
+    await this.request('PATCH', path, body, { 'content-type': 'application/merge-patch+json' });
   }
 
   /** Retries, since another scenario may have stopped etcd-guard. */
   async apply(path: string, body: object): Promise<void> {
     const url = `${path}?fieldManager=gitops&force=true`;
-    await waitUntil(`${path} is applied`, () => this.request('PATCH', url, body, 'apply-patch+yaml'));
+    await waitUntil(`${path} is applied`, () =>
+      this.request('PATCH', url, body, { 'content-type': 'application/apply-patch+yaml' }),
+    );
   }
 
   /** Returns the pods of a namespace by name, and keeps them up to date until the scope is cleaned up. */

@@ -13,6 +13,7 @@ export interface Answer {
   readonly leader?: string;
   readonly kvs?: readonly { readonly key: string; readonly value?: string }[];
   readonly dbSize?: string;
+  readonly members?: readonly { readonly ID: string; readonly name?: string; readonly isLearner?: boolean }[];
 }
 
 export interface EtcdGuard {
@@ -37,6 +38,8 @@ export class Etcd {
   readonly guardsPath: string;
   /** All pods of the namespace. */
   readonly pods: Pods;
+  /** Once this is set, each request to etcd logs in first. */
+  login: { readonly name: string; readonly password: string } | undefined;
 
   constructor(cluster: Cluster, namespace: string) {
     this.cluster = cluster;
@@ -137,8 +140,12 @@ export class Etcd {
   }
 
   /** Calls etcd's JSON gateway, through the API server. */
-  ask(member: string, method: string, body: object): Promise<Answer> {
-    return this.cluster.request('POST', `${this.path}/pods/${member}:2379/proxy/v3/${method}`, body);
+  async ask(member: string, method: string, body: object): Promise<Answer> {
+    const gateway = `${this.path}/pods/${member}:2379/proxy/v3`;
+    if (this.login === undefined) return this.cluster.request('POST', `${gateway}/${method}`, body);
+    const { token } = await this.cluster.request<{ token: string }>('POST', `${gateway}/auth/authenticate`, this.login);
+    // The API server would take the header Authorization for its own.
+    return this.cluster.request('POST', `${gateway}/${method}`, body, { 'grpc-metadata-token': token });
   }
 
   /** If the work throws, writes into the log what helps to understand why. */

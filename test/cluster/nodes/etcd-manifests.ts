@@ -7,6 +7,8 @@ export interface EtcdVariant {
   readonly withoutBudget?: boolean;
   /** Its pods stay on a lost node for Kubernetes' usual 300 s. */
   readonly withDefaultTolerations?: boolean;
+  /** A JSON patch for its EtcdGuard. With one, etcd has TLS and its own EtcdGuard, instead of that of auto-protect. */
+  readonly tlsGuardPatch?: readonly object[];
   /** A JSON patch for its StatefulSet. */
   readonly patch?: readonly object[];
 }
@@ -43,6 +45,24 @@ export const ON_EMPTY_DIRS = [
   { op: 'add', path: '/spec/template/spec/volumes', value: [{ name: 'data', emptyDir: {} }] },
 ];
 
+/** Where deploy/etcd has ETCD_INITIAL_CLUSTER_STATE. */
+const STATE = '/spec/template/spec/containers/0/env/12';
+const FIND_STATE = { op: 'test', path: `${STATE}/name`, value: 'ETCD_INITIAL_CLUSTER_STATE' };
+
+export const STATE_BY_FLAG = [
+  FIND_STATE,
+  { op: 'remove', path: STATE },
+  { op: 'add', path: '/spec/template/spec/containers/0/args', value: ['--initial-cluster-state=new'] },
+];
+
+export function setStateAndStrategy(state: string, type: string): object[] {
+  return [
+    FIND_STATE,
+    { op: 'replace', path: `${STATE}/value`, value: state },
+    { op: 'add', path: '/spec/updateStrategy', value: { type } },
+  ];
+}
+
 function chooseImage(): object[] {
   const value = process.env['ETCD_IMAGE'];
   if (!value) return [];
@@ -53,16 +73,17 @@ function chooseImage(): object[] {
 /** Writes a kustomization of etcd for a namespace, and returns its directory. */
 export function writeEtcdManifests(
   namespace: string,
-  { withoutBudget, withDefaultTolerations, patch }: EtcdVariant,
+  { withoutBudget, withDefaultTolerations, tlsGuardPatch, patch }: EtcdVariant,
 ): string {
   return writeKustomization({
     namespace,
-    resources: ['deploy/overlays/etcd/auto-protect'],
+    resources: [tlsGuardPatch ? 'deploy/overlays/etcd/tls' : 'deploy/overlays/etcd/auto-protect'],
     components: ['deploy/etcd/components/one-per-node'],
     patches: [
+      ...chooseImage(),
       ...(withDefaultTolerations ? [] : [SHORT_TOLERATIONS]),
       ...(patch ? [{ target: { kind: 'StatefulSet' }, patch: stringify(patch) }] : []),
-      ...chooseImage(),
+      ...(tlsGuardPatch ? [{ target: { kind: 'EtcdGuard' }, patch: stringify(tlsGuardPatch) }] : []),
       ...(withoutBudget ? [NO_BUDGET] : []),
     ],
   });

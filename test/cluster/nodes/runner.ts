@@ -50,7 +50,8 @@ export class Runner {
   }
 }
 
-async function prepare(stage: Stage, { withoutGuard, etcd: variant = {} }: Scenario): Promise<void> {
+async function prepare(stage: Stage, scenario: Scenario): Promise<void> {
+  const { withoutGuard, etcd: variant = {} } = scenario;
   const { nodes, guard, etcd, writer } = stage;
   await nodes.scheduleOnlyOn(nodes.active);
   if (withoutGuard) {
@@ -59,7 +60,7 @@ async function prepare(stage: Stage, { withoutGuard, etcd: variant = {} }: Scena
     await guard.install();
     await guard.spreadReplicas();
   }
-  await kubectl('apply', '-k', writeEtcdManifests(etcd.namespace, variant));
+  await (scenario.install?.(etcd) ?? kubectl('apply', '-k', writeEtcdManifests(etcd.namespace, variant)));
   await etcd.admitApiServer();
   await etcd.awaitMembers();
   writer.start();

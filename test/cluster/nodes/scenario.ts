@@ -23,6 +23,8 @@ export interface Scenario {
   readonly spareNodes?: number;
   readonly withoutGuard?: boolean;
   readonly etcd?: EtcdVariant;
+  /** Installs etcd in another way than by applying that variant. */
+  install?(etcd: Etcd): Promise<void>;
   /**
    * Throws if it fails. It has to leave three members that will recover by themselves: the runner then checks that they
    * have every acknowledged write, and are protected. Nodes may stay off, deleted or cordoned.

@@ -5,6 +5,7 @@ import { DRAINS } from './drains.ts';
 import { LATE_STATUSES } from './late-status.ts';
 import { OUTAGES } from './outages.ts';
 import { REPAIRS } from './repairs.ts';
+import { REPLACEMENTS } from './replace.ts';
 import { ROLLOUTS } from './rollouts.ts';
 import { TLS_SWITCHES } from './tls-switch.ts';
 import { TRIAL_REPORT } from './trial-report.ts';
@@ -17,6 +18,7 @@ export const SCENARIOS: readonly Scenario[] = [
   TRIAL_REPORT,
   ...LATE_STATUSES,
   ...TLS_SWITCHES,
+  ...REPLACEMENTS,
   ...OUTAGES,
   ABANDONED_RECOVERY,
   ...REPAIRS,

@@ -47,7 +47,9 @@ async function admitOnly(etcd: RepairedEtcd, pattern: RegExp, rejectedImage: str
 
   const patch = [{ op: 'replace', path: '/spec/containers/0/image', value: rejectedImage }];
   await waitUntil('the policy is enforced', async () => {
-    const dryRun = cluster.request('PATCH', `${path}/pods/etcd-0?dryRun=All`, patch, 'json-patch+json');
+    const dryRun = cluster.request('PATCH', `${path}/pods/etcd-0?dryRun=All`, patch, {
+      'content-type': 'application/json-patch+json',
+    });
     await assert.rejects(dryRun, /the policy rejects this image/);
     return true;
   });
