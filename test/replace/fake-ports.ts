@@ -112,7 +112,7 @@ class Witness {
   readonly pod: string;
   /** The other members that were down when etcd was last asked. A later failure can't be known. */
   knownDown: readonly string[] = [];
-  /** Whether the pod's member was listed then. A start script may have added it since. */
+  /** Whether the pod's member was listed then, and not removed by the command. A start script may have added it since. */
   wasListed = true;
 
   constructor(cluster: SimulatedCluster, pod: string) {
@@ -259,6 +259,7 @@ function createEtcd(cluster: SimulatedCluster, witness: Witness): Etcd {
       if (rest.filter((member) => cluster.isUp(member)).length <= rest.length / 2) fail('unhealthy cluster');
       witness.check('a member was removed', pod, { 'that leads': id === cluster.leader && cluster.failed.size === 0 });
       cluster.removeMember(pod);
+      if (pod === witness.pod) witness.wasListed = false;
     },
     async addMember(via, peerUrls) {
       needLeader(via);

@@ -54,6 +54,11 @@ describe('a replacement', () => {
     expect(output).toMatch(/\n {2}kubectl -n shop patch pv pv-4 -p '.*"Delete"}}'$/);
   });
 
+  test("deletes the old pod right after the removal, before Bitnami's script can erase its volume", async () => {
+    const { calls } = await runCommand(create({ start: 'Bitnami' }).cluster);
+    expect(calls.slice(calls.indexOf('removeMember')).slice(1, 3)).toEqual(['deleteClaim', 'deletePod']);
+  });
+
   test.each(['existing', 'Bitnami'] as const)('with the start "%s" leaves the spec alone', async (start) => {
     const { cluster, before } = create({ start });
     const { changes } = await runCommand(cluster);
@@ -206,6 +211,10 @@ describe('if a tool reverts the StatefulSet', () => {
     const { output, changes } = await runCommand(cluster, { after: revert });
     expect(output).toMatch(/waiting to repeat the edit of the template\. .*GitOps/);
     expect(changes.filter((name) => name === 'deleteClaim')).toHaveLength(2);
+    expect(output.match(/^The old volume .*|^The volume of a failed attempt/gm)).toEqual([
+      expect.stringContaining(' pv-4.'),
+      'The volume of a failed attempt',
+    ]);
     expect(findFaults(cluster, before)).toEqual([]);
   });
 

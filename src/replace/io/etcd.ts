@@ -13,6 +13,7 @@ import {
   explainStoppedMembers,
   getMemberPort,
   getPodFacts,
+  isUnready,
   type LivePod,
 } from '../../kubernetes/members/live-pod.ts';
 import { ExpectedError, getErrorMessage } from '../../text/error.ts';
@@ -65,6 +66,10 @@ export class ForwardedEtcd implements Etcd {
     const answering = pods.filter(({ name }) => answers.get(name)?.kind === 'status');
     // A forward does not outlast a restart of its member, or a break of the user's connection.
     this.#closeForwards(answering.map(({ uid }) => uid));
+    for (const { name } of pods.filter(isUnready)) {
+      const answer = answers.get(name);
+      if (answer !== undefined) answers.set(name, explainClosedPort(answer));
+    }
     for (const [pod, cause] of stopped) {
       if (answers.get(pod)?.kind !== 'status') answers.set(pod, { kind: 'silent', cause });
     }
@@ -135,6 +140,12 @@ export class ForwardedEtcd implements Etcd {
       this.#forwards.delete(uid);
     }
   }
+}
+
+/** Where nothing listens, a forward accepts the connection and closes it, which looks like a problem with TLS. */
+function explainClosedPort(answer: Answer): Answer {
+  if (answer.kind === 'status' || !['ClosedAtOnce', 'ClosedInHandshake'].includes(answer.cause.kind)) return answer;
+  return { ...answer, cause: { kind: 'Other', text: 'nothing answers on its port' } };
 }
 
 function check(method: string, result: Result<unknown>): void {

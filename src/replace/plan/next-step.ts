@@ -26,12 +26,18 @@ export type Step =
   | { readonly kind: 'transfer-leadership'; readonly to: LeaderRef }
   | { readonly kind: 'retain'; readonly volume: string }
   /** `via` is the pod of the leader. */
-  | { readonly kind: 'remove-member'; readonly id: MemberId; readonly via: string }
+  | { readonly kind: 'remove-member'; readonly id: MemberId; readonly via: string; readonly deletion?: Deletion }
   | { readonly kind: 'add-member'; readonly via: string }
-  /** The PVCs are deleted first, or the next pod would get them again. */
-  | { readonly kind: 'delete'; readonly claims: readonly Claim[]; readonly pod: Pod | null }
+  | Deletion
   | { readonly kind: 'wait'; readonly for: Wait }
   | { readonly kind: 'end' };
+
+/** The PVCs are deleted first, or the next pod would get them again. */
+export interface Deletion {
+  readonly kind: 'delete';
+  readonly claims: readonly Claim[];
+  readonly pod: Pod | null;
+}
 
 export type Wait =
   | { readonly kind: 'controller' | 'old-pod' | 'new-pod' | 'script' }
@@ -86,7 +92,8 @@ function replace(record: ReplaceRecord, progress: Progress, observation: Observa
     .find((name) => observation.volumes.get(name)?.kind === 'retainable');
   if (volume !== undefined) return { kind: 'retain', volume };
   // The member is removed first. Under its old ID, an empty member crashes, or makes etcd lose acknowledged writes.
-  if (progress.kind === 'to-remove') return { kind: 'remove-member', id: progress.member.id, via };
+  if (progress.kind === 'to-remove')
+    return { kind: 'remove-member', id: progress.member.id, via, ...deleteAtOnce(record, observation, template) };
   // It is added last. Otherwise a restarting container could join on the volume that is being deleted.
   const step = deleteOld(record, observation, template) ?? waitForNewPod(observation, template);
   return step ?? (template.initialPeerUrls === null ? wait({ kind: 'script' }) : { kind: 'add-member', via });
@@ -99,6 +106,12 @@ function transferLeadership(others: readonly MemberView[], { pods, guard }: Obse
   );
   if (to === null) throw new Error('a healthy voter has no pod');
   return { kind: 'transfer-leadership', to };
+}
+
+/** Within seconds of the removal, Bitnami's script erases the old volume and adds a member on it. An observation can take longer. */
+function deleteAtOnce(record: ReplaceRecord, observation: Observation, template: MemberTemplate) {
+  const deletion = template.initialPeerUrls === null ? deleteOld(record, observation, template) : null;
+  return deletion?.kind === 'delete' ? { deletion } : {};
 }
 
 function deleteOld(record: ReplaceRecord, observation: Observation, template: MemberTemplate): Step | null {

@@ -125,7 +125,7 @@ export function describeWait(wait: Wait, { pod, statefulSet, kubectl }: Request)
     case 'script':
       return `for the start script of ${pod} to add its member ${logs}`;
     case 'member':
-      return `for the new member: ${wait.problem}`;
+      return `for the new member: ${wait.problem} ${logs}`;
   }
 }
 
@@ -137,7 +137,7 @@ export function formatResult(record: ReplaceRecord, observation: Observation, re
       : 'The replacement has ended, and the StatefulSet is as it was.';
   const remaining = new Set(listOldClaims(record, observation).map(({ metadata }) => metadata?.uid));
   const volumes = record.claims.flatMap((claim) =>
-    remaining.has(claim.uid) ? describeUsedVolume(claim, observation) : describeOldVolume(claim, request),
+    remaining.has(claim.uid) ? describeUsedVolume(claim, observation) : describeOldVolume(claim, record, request),
   );
   return [outcome, ...volumes].join('\n');
 }
@@ -151,10 +151,13 @@ function describeUsedVolume({ volume = '', reclaimPolicy }: OldClaim, { volumes 
   return wasChanged ? [`The PersistentVolume ${toSingleLine(volume)} keeps the reclaim policy Retain.`] : [];
 }
 
-function describeOldVolume({ volume, reclaimPolicy }: OldClaim, { kubectl }: Request): string[] {
+function describeOldVolume(claim: OldClaim, { claims }: ReplaceRecord, { kubectl }: Request): string[] {
+  const { volume, reclaimPolicy } = claim;
   if (volume === undefined) return [];
   const name = quoteForShell(toSingleLine(volume));
-  const intro = `The old volume is retained as the PersistentVolume ${name}. When you no longer need it, delete it`;
+  const isFirst = claims.find((other) => other.name === claim.name) === claim;
+  const subject = isFirst ? 'The old volume' : 'The volume of a failed attempt to join';
+  const intro = `${subject} is retained as the PersistentVolume ${name}. When you no longer need it, delete it`;
   return [
     reclaimPolicy === 'Delete'
       ? `${intro} with its data:\n  ${kubectl} patch pv ${name} -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`

@@ -1,6 +1,6 @@
 /* Carries out one step, and says so. */
 import { REVISION_LABEL } from '../plan/edits.ts';
-import type { Step } from '../plan/next-step.ts';
+import type { Deletion, Step } from '../plan/next-step.ts';
 import type { Observation } from '../plan/observation.ts';
 import type { ReplaceRecord } from '../plan/record.ts';
 import type { Ports } from './ports.ts';
@@ -29,19 +29,21 @@ export async function perform(step: Action, record: ReplaceRecord, observation: 
       return ports.say(`Retained the PersistentVolume ${step.volume}`);
     case 'remove-member':
       await etcd.removeMember(step.via, step.id);
-      return ports.say(`Removed the member ${step.id}`);
+      ports.say(`Removed the member ${step.id}`);
+      return step.deletion && deleteObjects(step.deletion, observation, ports);
     case 'delete':
       return deleteObjects(step, observation, ports);
     case 'add-member':
       await etcd.addMember(step.via, record.peerUrls);
-      return ports.say(`Added a member with the peer URL ${record.peerUrls.join(',')}`);
+      ports.say(`Added a member with the peer URL ${record.peerUrls.join(',')}`);
+      return ports.say('  Until now, its container could only fail. It joins at its next start, within 5 minutes.');
     default:
       await kubernetes.patchStatefulSet(step.patch);
       return ports.say(PATCH_LINES[step.kind]);
   }
 }
 
-async function deleteObjects({ claims, pod }: Action & { kind: 'delete' }, { lostNode }: Observation, ports: Ports) {
+async function deleteObjects({ claims, pod }: Deletion, { lostNode }: Observation, ports: Ports) {
   for (const claim of claims) {
     await ports.kubernetes.deleteClaim(claim);
     ports.say(`Deleted the PVC ${claim.metadata?.name}`);
