@@ -23,7 +23,7 @@ const EXIT_UNCHANGED = 1;
 const openTerminal = (env: Record<string, string> = {}): Terminal => new Terminal({ input: 'yes\n', env });
 
 function readCommand({ etcd }: Stage, member: string): string {
-  return readBlock('docs/members.md:replace', { POD: member, NS: etcd.namespace }).trim();
+  return readBlock('docs/repair/members.md:replace', { POD: member, NS: etcd.namespace }).trim();
 }
 
 function findPrintedCommand(output: string): string {
@@ -127,7 +127,7 @@ async function resumeAfterKill(stage: Stage): Promise<void> {
       return command.outcome;
     });
     await awaitReason(stage, UNFINISHED);
-    const { output } = await terminal.attempt(readBlock('docs/members.md:status', { NS: stage.etcd.namespace }));
+    const { output } = await terminal.attempt(readBlock('docs/repair/members.md:status', { NS: stage.etcd.namespace }));
     await terminal.paste(findPrintedCommand(output));
   });
 }
