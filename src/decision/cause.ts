@@ -21,7 +21,9 @@ type NetworkCause =
         | 'ConnectionLost'
         | 'NothingBehindProxy';
     }
-  | { readonly kind: 'Timeout' | 'NameTimeout'; readonly ms: number };
+  | { readonly kind: 'Timeout' | 'NameTimeout'; readonly ms: number }
+  /** `replace` could not send its request, which says nothing about the member. */
+  | { readonly kind: 'NoPortForward'; readonly text: string };
 
 /** The pod's status shows why its member is silent. `reason` is Kubernetes' own, such as `ImagePullBackOff`. */
 export type PodCause =

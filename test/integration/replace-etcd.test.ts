@@ -96,7 +96,7 @@ test('a wrong password is reported as a failed login', async () => {
 test('a forward that has failed makes its member silent, and is opened again for the next round', async () => {
   const unreachablePods = new Set(['etcd-1']);
   const { etcd } = connect(ROOT, unreachablePods);
-  const cause = { kind: 'Other', text: 'kubectl port-forward: error dialing backend' };
+  const cause = { kind: 'NoPortForward', text: 'kubectl port-forward: error dialing backend' };
   expect((await etcd.ask(guard, PODS)).get('etcd-1')).toEqual({ kind: 'silent', cause });
   unreachablePods.clear();
   expect(await listKinds(etcd)).toEqual(['status', 'status', 'status']);

@@ -36,6 +36,8 @@ export const CHANGES = new Set(
   'patchStatefulSet retainVolume labelPod deletePod deleteClaim moveLeader removeMember addMember'.split(' '),
 );
 
+const NO_FORWARD = { kind: 'NoPortForward', text: 'error dialing backend' } as const;
+
 let runs = 0;
 
 export async function runCommand(cluster: SimulatedCluster, options: RunOptions = {}) {
@@ -159,13 +161,18 @@ function createKubernetes(cluster: SimulatedCluster, witness: Witness): Kubernet
       return String(++cluster.resourceVersion);
     },
     listGuards: async () => [buildGuard()],
-    listPods: async () => cluster.pods.map((pod) => intern(toPod(pod, cluster))),
+    listPods: async (selector) => [
+      ...cluster.pods.map((pod) => intern(toPod(pod, cluster))),
+      ...(selector === '' ? cluster.unselectedPods : []),
+    ],
     listClaims: async () => cluster.claims.map(toClaim),
     readConfigMap: async () => null,
     readNode: async (name) => (name === 'lost-node' ? null : {}),
     async readPersistentVolume(name) {
       const volume = findVolume(name);
-      return volume === undefined ? null : { spec: { persistentVolumeReclaimPolicy: volume.reclaimPolicy } };
+      return volume === undefined
+        ? null
+        : { spec: { persistentVolumeReclaimPolicy: volume.reclaimPolicy, claimRef: { uid: volume.claimUid } } };
     },
     isAllowed: async () => true,
     isDenial: (error) => error instanceof DenialError,
@@ -223,6 +230,7 @@ function createEtcd(cluster: SimulatedCluster, witness: Witness): Etcd {
       witness.knownDown = others.filter((member) => !cluster.isUp(member)).map(({ pod }) => pod);
       witness.wasListed = cluster.findMember(witness.pod) !== undefined;
       const answers = pods.map(({ name }): [string, Answer] => {
+        if (cluster.unforwarded.has(name)) return [name, { kind: 'silent', cause: NO_FORWARD }];
         const status = getStatus(name);
         if (status === null) return [name, { kind: 'silent', cause: { kind: 'ConnectionRefused' } }];
         const details = {

@@ -5,7 +5,7 @@ import { PHASE_ANNOTATION } from '../../src/objects/restore-annotation.ts';
 import { refuse, type Refusal } from '../../src/replace/plan/refusals.ts';
 import { buildGuard } from './api-objects.ts';
 import { DenialError, runCommand, type RunOptions } from './fake-ports.ts';
-import { getContainer, getPeerUrl, setVariable, type Shape } from './objects.ts';
+import { getPeerUrl, setVariable, type Shape } from './objects.ts';
 import { snapshot } from './outcome.ts';
 import { CLUSTER_ID, POD, SimulatedCluster } from './simulated-cluster.ts';
 
@@ -51,11 +51,21 @@ function useConfigFile(spec: V1StatefulSetSpec, container: V1Container): void {
   spec.template.spec?.volumes?.push({ name: 'config', configMap: { name: 'config' } });
 }
 
+function addInitContainer({ template }: V1StatefulSetSpec): void {
+  const command = ['etcdutl', 'snapshot', 'restore', '/seed.db'];
+  Object.assign(template.spec ?? {}, { initContainers: [{ name: 'seed', command }] });
+}
+
+const BACKUP_POD = {
+  metadata: { name: 'backup-1' },
+  spec: { containers: [], volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data-kv-1' } }] },
+};
+
 const deny = () => Promise.reject(new DenialError('persistentvolumes is forbidden'));
 const silence = { kind: 'silent', cause: { kind: 'ConnectionRefused' } } as const;
 
-/** The type makes sure that each refusal has a case. */
-const CASES: Readonly<Record<Refusal['kind'], readonly Case[]>> = {
+/** The type makes sure that each refusal has a case. One can only come at the end of a run, and is in run.test.ts. */
+const CASES: Readonly<Record<Exclude<Refusal['kind'], 'rollout-needs-health'>, readonly Case[]>> = {
   'no-stateful-set': [{ kubernetes: { findStatefulSet: async () => null }, says: /belongs to no StatefulSet/ }],
   operator: [
     {
@@ -91,6 +101,11 @@ const CASES: Readonly<Record<Refusal['kind'], readonly Case[]>> = {
   })),
   'not-confirmed': [{ confirm: async () => false, says: /the answer was not yes/ }],
   permissions: [
+    {
+      prepare: (cluster) => cluster.loseNode(),
+      kubernetes: { readNode: deny },
+      says: /get nodes, to see whether lost-node/,
+    },
     {
       kubernetes: { isAllowed: async ([verb]) => verb !== 'delete' },
       says: /: delete pods, delete persistentvolumeclaims\./,
@@ -133,6 +148,16 @@ const CASES: Readonly<Record<Refusal['kind'], readonly Case[]>> = {
     {
       etcd: { ask: async (_guard, pods) => new Map(pods.map(({ name }) => [name, silence])) },
       says: /although their pods are Ready/,
+    },
+  ],
+  'no-port-forward': [
+    { prepare: (cluster) => void cluster.unforwarded.add(POD), says: /not every Ready pod .*kv-1: error dialing/ },
+    {
+      prepare(cluster) {
+        cluster.fail(POD);
+        cluster.unforwarded.add('kv-2');
+      },
+      says: /not every Ready pod .*kv-2: error dialing/,
     },
   ],
   'others-unhealthy': [
@@ -196,6 +221,7 @@ const CASES: Readonly<Record<Refusal['kind'], readonly Case[]>> = {
       'if [ -d /data ]; then exec etcd --initial-cluster-state=new; fi; exec etcd --initial-cluster-state=existing',
     ),
     useScript('exec /start.sh'),
+    addInitContainer,
   ].map((change) => ({ change, says: /a script or an entrypoint decides/ })),
   'state-not-editable': [
     {
@@ -275,12 +301,8 @@ const CASES: Readonly<Record<Refusal['kind'], readonly Case[]>> = {
   ],
   'shared-claim': [
     {
-      prepare(cluster) {
-        const pod = cluster.getPod('kv-2');
-        const volumes = [{ name: 'other', persistentVolumeClaim: { claimName: 'data-kv-1' } }];
-        Object.assign(pod, { template: { spec: { containers: [getContainer(pod.template)], volumes } } });
-      },
-      says: /kv-2 also uses the PVC data-kv-1/,
+      prepare: (cluster) => void cluster.unselectedPods.push(BACKUP_POD),
+      says: /backup-1 also uses the PVC data-kv-1/,
     },
   ],
   'not-retainable': [{ retainVolume: deny }, { readPersistentVolume: deny }].map((kubernetes) => ({

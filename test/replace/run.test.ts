@@ -34,6 +34,10 @@ const undoState = (spec: V1StatefulSetSpec): void => {
   if (variable) variable.value = 'new';
 };
 
+function upgrade(cluster: SimulatedCluster): void {
+  cluster.editSpec(({ template }) => (getContainer(template).image = 'etcd:3.6'));
+}
+
 describe('a replacement', () => {
   test('takes its steps in the order that keeps the quorum and the old data', async () => {
     const { cluster, before } = create();
@@ -65,6 +69,20 @@ describe('a replacement', () => {
     expect(findFaults(cluster, before)).toEqual([]);
     expect(cluster.generation).toBe(1);
     expect(changes.includes('addMember')).toBe(start === 'existing');
+  });
+
+  test("adds the member itself if Bitnami's image runs etcd without its script", async () => {
+    const { cluster } = create({ start: 'Bitnami', change: (_spec, container) => void (container.args = ['etcd']) });
+    const { output } = await runCommand(cluster, { request: { dryRun: true } });
+    expect(output).toMatch(/set initial-cluster-state to existing[^]*- add a new member/);
+  });
+
+  test("offers no command for a volume that has become the new member's", async () => {
+    const { cluster } = create();
+    const volume = cluster.getDisk(cluster.getPod());
+    const rebind = once('addMember', () => Object.assign(volume, { claimUid: 'new-claim' }));
+    const { exitCode, output } = await runCommand(cluster, { after: rebind });
+    expect([exitCode, output]).toEqual([0, expect.stringMatching(/has caught up\.$/)]);
   });
 
   test('keeps a strategy that was OnDelete before', async () => {
@@ -136,7 +154,10 @@ describe('a replacement', () => {
     expect(output).toContain('the unfinished rollout will continue, and restart kv-0, kv-2');
     cluster.settle();
     cluster.fail('kv-0');
-    expect((await runCommand(cluster)).exitCode).toBe(3);
+    expect(await runCommand(cluster)).toMatchObject({
+      exitCode: 3,
+      output: expect.stringMatching(/rolling updates stay off.*kv-0/),
+    });
     expect(cluster.spec.updateStrategy?.type).toBe('OnDelete');
     cluster.failed.clear();
     expect((await runCommand(cluster)).exitCode).toBe(0);
@@ -235,10 +256,26 @@ describe('if a tool reverts the StatefulSet', () => {
     expect(findFaults(cluster, before)).toEqual([]);
   });
 
+  test('a strategy that was set meanwhile is restored, even if the first one was OnDelete', async () => {
+    const { cluster } = create({ change: (spec) => void (spec.updateStrategy = { type: 'OnDelete' }) });
+    const change = () => cluster.editSpec((spec) => (spec.updateStrategy = { type: 'RollingUpdate' }));
+    await runCommand(cluster, { after: once('addMember', change) });
+    expect(cluster.spec.updateStrategy).toEqual({ type: 'RollingUpdate' });
+  });
+
+  test('rolling updates stay off if a change that was made meanwhile would delete data', async () => {
+    const { cluster, before } = create({ storage: 'emptyDir' });
+    const { exitCode, output } = await runCommand(cluster, { after: once('removeMember', () => upgrade(cluster)) });
+    cluster.settle();
+    expect(output).toMatch(
+      /stays OnDelete, because a rollout would delete the data of kv-0, kv-2\. It was .*"maxUnavailable":1/,
+    );
+    expect([exitCode, cluster.annotations, findHarm(cluster, before)]).toEqual([0, {}, []]);
+  });
+
   test('a change of the template that was made meanwhile is kept', async () => {
     const { cluster } = create();
-    const upgrade = () => cluster.editSpec(({ template }) => (getContainer(template).image = 'etcd:3.6'));
-    await runCommand(cluster, { after: once('removeMember', upgrade) });
+    await runCommand(cluster, { after: once('removeMember', () => upgrade(cluster)) });
     const { template, updateStrategy } = cluster.spec;
     expect([getContainer(template).image, getState(template), updateStrategy?.type]).toEqual([
       'etcd:3.6',
@@ -257,6 +294,28 @@ describe('a resumed replacement', () => {
     expect(output).toContain('pv-4 keeps the reclaim policy Retain');
     expect([exitCode, cluster.members]).toEqual([1, before.members]);
     expect([...findHarm(cluster, before, 'none'), ...findLeftovers(cluster, before)]).toEqual([]);
+  });
+
+  test.each(['kv-0', POD])('starts no rollout by giving up while %s is down', async (pod) => {
+    const { cluster, before } = create();
+    await runUntil(cluster, 'retainVolume');
+    upgrade(cluster);
+    cluster.fail(pod);
+    const { exitCode } = await runCommand(cluster, { confirm: async () => false });
+    cluster.settle();
+    expect([exitCode, findHarm(cluster, before, 'none')]).toEqual([3, []]);
+  });
+
+  test('only takes its edits back if the member works on a new PVC under its old ID', async () => {
+    const { cluster, before } = create();
+    await runUntil(cluster, 'deletePod');
+    cluster.settle();
+    cluster.getPod().isTerminating = true;
+    cluster.settle();
+    cluster.members = structuredClone(before.members);
+    cluster.getDisk(cluster.getPod()).member = cluster.findMember()?.id ?? null;
+    const { exitCode, changes } = await runCommand(cluster);
+    expect([exitCode, new Set(changes)]).toEqual([0, new Set(['labelPod', 'patchStatefulSet'])]);
   });
 
   test('stays unfinished if the answer is no after the removal', async () => {

@@ -1,6 +1,7 @@
 // A StatefulSet with its controller, kubelets and etcd, without a webhook: as in audit mode, nothing stops a wrong step.
 import type { V1PodTemplateSpec, V1StatefulSetSpec } from '@kubernetes/client-node';
 import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
+import type { Pod as PodObject } from '../../src/repair/objects.ts';
 import { buildSpec, getPeerUrl, getState, type Shape } from './objects.ts';
 
 export const CLUSTER_ID = 'c1';
@@ -26,6 +27,7 @@ export interface Disk {
 export interface Volume extends Disk {
   readonly name: string;
   reclaimPolicy: string;
+  claimUid: string;
   isOnLostNode?: boolean;
 }
 
@@ -61,6 +63,8 @@ export class SimulatedCluster {
   resourceVersion = 1;
   observed: { generation: number; spec: V1StatefulSetSpec };
   pods: Pod[] = [];
+  /** Pods of the namespace that the EtcdGuard does not select. */
+  readonly unselectedPods: PodObject[] = [];
   claims: Claim[] = [];
   volumes: Volume[] = [];
   members: Member[] = [];
@@ -71,6 +75,8 @@ export class SimulatedCluster {
   readonly failed = new Set<string>();
   /** The pods that fail their readiness probe, although their etcd works. */
   readonly unready = new Set<string>();
+  /** The pods to which kubectl can't forward a port. */
+  readonly unforwarded = new Set<string>();
   hasCorruptAlarm = false;
   hasSpareNode = true;
   nowMs = 0;
@@ -215,9 +221,14 @@ export class SimulatedCluster {
     // As before Kubernetes 1.27, a PVC is created only together with a pod.
     for (const claim of this.#listClaimNames(name)) {
       if (this.claims.some((other) => other.name === claim)) continue;
-      const volume = { name: `pv-${++this.#serial}`, reclaimPolicy: 'Delete', member: null };
+      const volume = {
+        name: `pv-${++this.#serial}`,
+        claimUid: `claim-${this.#serial}`,
+        reclaimPolicy: 'Delete',
+        member: null,
+      };
       this.volumes.push(volume);
-      this.claims.push({ name: claim, uid: `claim-${this.#serial}`, volume, isTerminating: false });
+      this.claims.push({ name: claim, uid: volume.claimUid, volume, isTerminating: false });
     }
     this.pods.push({
       name,

@@ -66,6 +66,7 @@ export function describeCause(cause: HealthProblem): string {
     case 'TlsError':
       return `TLS: ${cause.text}`;
     case 'LoginRejected':
+    case 'NoPortForward':
     case 'Unimplemented':
     case 'Other':
       return cause.text;

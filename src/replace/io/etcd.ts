@@ -55,7 +55,7 @@ export class ForwardedEtcd implements Etcd {
     const failures = new Map<string, Answer>();
     const endpoints = pods.map(async (pod): Promise<MemberEndpoint> => {
       const address = await this.#forward(pod, guard.spec).catch((error: unknown) => {
-        failures.set(pod.name, { kind: 'silent', cause: { kind: 'Other', text: getErrorMessage(error) } });
+        failures.set(pod.name, { kind: 'silent', cause: { kind: 'NoPortForward', text: getErrorMessage(error) } });
         return null;
       });
       // The certificate is for the member's real address.

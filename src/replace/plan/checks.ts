@@ -23,8 +23,10 @@ export function checkOwnership({ metadata = {} }: StatefulSet): void {
   if (metadata.annotations?.[PHASE_ANNOTATION]) refuse({ kind: 'restore-unfinished' });
 }
 
-export function checkQuorum({ view, answers, pods }: Observation): void {
+export function checkQuorum(observation: Observation): void {
+  const { view, answers, pods } = observation;
   if (hasQuorum(view)) return;
+  checkForwards(observation);
   const failures = [...answers].flatMap(([pod, answer]) => (answer.kind === 'status' ? [] : { pod, ...answer }));
   const rejection = failures.find(({ cause }) => isLoginProblem(cause));
   if (rejection !== undefined) refuse({ kind: 'login', detail: describeCause(rejection.cause) });
@@ -37,15 +39,16 @@ export function checkQuorum({ view, answers, pods }: Observation): void {
 /** Refuses unless the member can be removed, its volume is not needed, and a new member can join. */
 export function checkReplacement(record: ReplaceRecord, observation: Observation, { force }: { force: boolean }): void {
   checkQuorum(observation);
+  checkForwards(observation);
   if (listAlarms(observation.view).includes('CORRUPT')) refuse({ kind: 'corrupt-alarm' });
   checkStatefulSet(observation);
   const template = readTemplate(observation);
   const others = checkOthers(record, observation);
   checkOthersHaveData(observation, template);
   checkPeerUrls(record, observation, others, template);
-  checkClaimsAreOwn(observation, template);
   checkLowerPods(observation);
-  checkRolloutKeepsData(record, observation);
+  const doomed = isHeld(observation.statefulSet) ? [] : listPodsThatRolloutWipes(record, observation);
+  if (doomed.length > 0) refuse({ kind: 'rollout-deletes-data', pods: doomed });
   if (!force) checkVolumesCanBeRetained(record, observation);
 }
 
@@ -60,12 +63,17 @@ export function listPodsToRoll(record: ReplaceRecord, objects: Objects): readonl
   return listOutdatedPods(record, objects).filter(({ metadata }) => metadata?.name !== objects.podName);
 }
 
-export function checkRolloutKeepsData(record: ReplaceRecord, objects: Objects): void {
-  const doomed = listPodsToRoll(record, objects).filter(
-    (pod) => readTemplate(objects).usesEmptyDir || hasDoomedClaim(pod, objects),
-  );
-  if (doomed.length > 0)
-    refuse({ kind: 'rollout-deletes-data', pods: doomed.map(({ metadata }) => metadata?.name ?? '') });
+export function listPodsThatRolloutWipes(record: ReplaceRecord, objects: Objects): readonly string[] {
+  return listPodsToRoll(record, objects)
+    .filter((pod) => readTemplate(objects).usesEmptyDir || hasDoomedClaim(pod, objects))
+    .map(({ metadata }) => metadata?.name ?? '');
+}
+
+/** In audit mode, nothing stops a rollout that restarts one member while another is down. */
+export function checkRolloutKeepsQuorum(record: ReplaceRecord, observation: Observation): void {
+  if (listPodsToRoll(record, observation).length === 0) return;
+  const problems = listProblems(observation.view.members, observation);
+  if (problems.length > 0) refuse({ kind: 'rollout-needs-health', problems });
 }
 
 /** True if the pod runs on a PVC that is Terminating or Lost, so that its next pod would not have its data. */
@@ -76,20 +84,24 @@ export function hasDoomedClaim({ spec }: Pod, objects: Objects): boolean {
 }
 
 /** Returns the other members, if all are healthy voters that have just served a linearizable read. */
-export function checkOthers(record: ReplaceRecord, observation: Observation): readonly MemberView[] {
+function checkOthers(record: ReplaceRecord, observation: Observation): readonly MemberView[] {
   const { view } = observation;
   const others = listOthers(record, observation);
   const learner = view.members.find((member) => member.learner);
   if (learner !== undefined) refuse({ kind: 'learner', member: getMemberName(learner) });
   if (others.length + 1 < MIN_VOTERS) refuse({ kind: 'too-few-voters', voters: others.length + 1 });
-  const problems = others.flatMap((member) => {
-    const problem = findProblem(member, observation);
-    return problem === null ? [] : `${getMemberName(member)}: ${problem}`;
-  });
+  const problems = listProblems(others, observation);
   if (problems.length > 0) refuse({ kind: 'others-unhealthy', problems });
   const member = findMember(record, observation);
   if (member?.lag === null && isLeader(view, member.id)) refuse({ kind: 'silent-leader' });
   return others;
+}
+
+function listProblems(members: readonly MemberView[], observation: Observation): readonly string[] {
+  return members.flatMap((member) => {
+    const problem = findProblem(member, observation);
+    return problem === null ? [] : `${getMemberName(member)}: ${problem}`;
+  });
 }
 
 /** Returns why the member is not healthy, or has not caught up. */
@@ -104,6 +116,15 @@ export function findProblem(member: MemberView, { proof, view }: Observation): s
 export function isLoginProblem(cause: Cause): boolean {
   if (cause.kind === 'LoginFailed') return isLoginProblem(cause.cause);
   return ['LoginRejected', 'UserMissing', 'UserUnknown', 'RoleMissing'].includes(cause.kind);
+}
+
+/** A Ready pod that we could not ask may be a healthy member, or have the last good copy. */
+function checkForwards(observation: Observation): void {
+  const problems = [...observation.answers].flatMap(([pod, answer]) => {
+    const isUnasked = answer.kind === 'silent' && answer.cause.kind === 'NoPortForward';
+    return isUnasked && isReady(findPod(observation, pod)) ? `${pod}: ${describeCause(answer.cause)}` : [];
+  });
+  if (problems.length > 0) refuse({ kind: 'no-port-forward', problems });
 }
 
 export function checkStatefulSet({ statefulSet, podName }: Objects): void {
@@ -144,7 +165,10 @@ function checkPeerUrls(
   }
 }
 
-function checkClaimsAreOwn({ pods, podName }: Objects, { claims }: MemberTemplate): void {
+/** Any other pod that mounts a PVC keeps it from being deleted, even once that pod has completed. */
+export function checkClaimsAreOwn(objects: Objects, pods: readonly Pod[]): void {
+  const { podName } = objects;
+  const { claims } = readTemplate(objects);
   for (const { metadata: { name: pod = '' } = {}, spec } of pods) {
     const claim = claims.find((name) =>
       spec?.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name),

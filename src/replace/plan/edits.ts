@@ -51,9 +51,18 @@ export function noteEdits(
   const { statefulSet: set } = objects;
   // Outdated pods could restart meanwhile, and the new pod could be made from their template.
   const mustHold = !isHeld(set) && (!joins || listOutdatedPods(record, objects).length > 0);
-  const strategy = { original: { ...set.spec?.updateStrategy }, managers: listManagers(set, STRATEGY_PATH) };
   const state = joins ? noteEditedRevision(record, set) : planStateEdit(set, container);
-  return { ...record, ...(mustHold && { strategy }), ...(state && { state }) };
+  return { ...(mustHold ? noteStrategy(record, set) : record), ...(state && { state }) };
+}
+
+export function noteStrategy(record: ReplaceRecord, set: StatefulSet): ReplaceRecord {
+  const strategy = { original: { ...set.spec?.updateStrategy }, managers: listManagers(set, STRATEGY_PATH) };
+  return { ...record, strategy };
+}
+
+/** True if the strategy is OnDelete because of us, and no tool has since made that value its own. */
+export function hasOwnHold({ strategy }: ReplaceRecord, set: StatefulSet): boolean {
+  return strategy !== undefined && isHeld(set) && !isApplied(set, [...STRATEGY_PATH, 'f:type']);
 }
 
 function planStateEdit(set: StatefulSet, container: Container): StateEdit {
@@ -80,13 +89,21 @@ export function findUrgentHold(record: ReplaceRecord, set: StatefulSet): EditSte
 }
 
 /** Returns the next step that takes an edit back, or null if none is left. */
-export function findNextTakeBack(record: ReplaceRecord, objects: Objects): EditStep | null {
+export function findNextTakeBack(
+  record: ReplaceRecord,
+  objects: Objects,
+  { staysHeld }: { staysHeld: boolean },
+): EditStep | null {
   const { statefulSet: set } = objects;
   const { state, strategy } = record;
   const step = state && takeBackState(record, state, objects);
   if (step) return step;
-  if (strategy && isHeld(set) && !isApplied(set, [...STRATEGY_PATH, 'f:type']))
+  if (strategy && hasOwnHold(record, set) && !staysHeld)
     return { kind: 'resume-rollouts', patch: buildPatch(set, '/spec/updateStrategy', strategy.original) };
+  return giveBackFields(record, set);
+}
+
+function giveBackFields({ strategy, state }: ReplaceRecord, set: StatefulSet): EditStep | null {
   const managedFields = giveBack(set, [
     { path: STRATEGY_PATH, managers: strategy?.managers ?? [] },
     ...(state ? [{ path: getStatePath(state), managers: state.managers }] : []),

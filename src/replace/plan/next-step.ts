@@ -6,15 +6,22 @@ import type { LeaderRef } from '../../decision/verdict.ts';
 import { getPodFacts } from '../../kubernetes/members/live-pod.ts';
 import type { Claim, Pod } from '../../repair/objects.ts';
 import {
-  checkOthers,
   checkQuorum,
   checkReplacement,
-  checkRolloutKeepsData,
+  checkRolloutKeepsQuorum,
   findProblem,
   listOthers,
-  listPodsToRoll,
+  listPodsThatRolloutWipes,
 } from './checks.ts';
-import { findNextEdit, findNextTakeBack, findUrgentHold, isObserved, noteEdits, type EditStep } from './edits.ts';
+import {
+  findNextEdit,
+  findNextTakeBack,
+  findUrgentHold,
+  isObserved,
+  noteEdits,
+  noteStrategy,
+  type EditStep,
+} from './edits.ts';
 import { findClaim, findPod, isScheduled, isTerminating, type Observation } from './observation.ts';
 import { findPodToDelete, getProgress, listOldClaims, noteProgress, type Progress } from './progress.ts';
 import type { ReplaceRecord } from './record.ts';
@@ -69,10 +76,11 @@ export function findStepBack(record: ReplaceRecord, observation: Observation): S
 }
 
 function findSettlingStep(record: ReplaceRecord, { statefulSet }: Observation): Step | null {
-  return findUrgentHold(record, statefulSet) ?? (isObserved(statefulSet) ? null : wait({ kind: 'controller' }));
+  const hold = findUrgentHold(record, statefulSet);
+  if (hold !== null) return saveIfChanged(record, noteStrategy(record, statefulSet)) ?? hold;
+  return isObserved(statefulSet) ? null : wait({ kind: 'controller' });
 }
 
-/** Saves the record, and makes the edits. Once a suitable pod exists, it no longer matters if they are reverted. */
 function prepare(stored: ReplaceRecord, noted: ReplaceRecord, observation: Observation, template: MemberTemplate) {
   const pod = findPod(observation);
   const needsPod = pod === undefined || isTerminating(pod) || findPodToDelete(noted, observation, template) === pod;
@@ -148,17 +156,14 @@ function waitForMember(member: MemberView, observation: Observation): Step | nul
 
 function finish(record: ReplaceRecord, progress: Progress, observation: Observation): Step {
   const unverified = progress.kind === 'joined' ? waitForMember(progress.member, observation) : null;
-  if (unverified !== null) return unverified;
-  const step = takeBack(record, observation);
-  // In audit mode, nothing stops a rollout that restarts one member while another is down.
-  if (step.kind === 'resume-rollouts' && progress.kind === 'joined' && listPodsToRoll(record, observation).length > 0)
-    checkOthers(record, observation);
-  return step;
+  return unverified ?? takeBack(record, observation);
 }
 
 function takeBack(record: ReplaceRecord, observation: Observation): Step {
-  const step = findNextTakeBack(record, observation) ?? { kind: 'end' };
-  if (step.kind === 'resume-rollouts') checkRolloutKeepsData(record, observation);
+  // Waiting would not help, and the record would block the replacements that make the rollout safe.
+  const staysHeld = listPodsThatRolloutWipes(record, observation).length > 0;
+  const step = findNextTakeBack(record, observation, { staysHeld }) ?? { kind: 'end' };
+  if (step.kind === 'resume-rollouts') checkRolloutKeepsQuorum(record, observation);
   return step;
 }
 

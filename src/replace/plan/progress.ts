@@ -6,8 +6,8 @@ import type { OldClaim, ReplaceRecord } from './record.ts';
 import { joinsWithoutData, readTemplate, type MemberTemplate } from './template.ts';
 
 export type Progress =
-  /** A restore or a scale-down has ended the need for a replacement. */
-  | { readonly kind: 'obsolete'; readonly cause: 'restored' | 'shrunk' }
+  /** A restore, another repair or a scale-down has ended the need for a replacement. */
+  | { readonly kind: 'obsolete'; readonly cause: 'restored' | 'repaired' | 'shrunk' }
   /** The member has a new ID, has started, and runs on a new volume. It is never removed or wiped. */
   | { readonly kind: 'joined'; readonly member: MemberView }
   /** The member is the old one, or was added on the old volume, or has a pod that can't join. */
@@ -78,11 +78,20 @@ export function findPodToDelete(record: ReplaceRecord, objects: Objects, templat
   return isOld || (isScheduled(pod) && listOldClaims(record, objects).length > 0) ? pod : undefined;
 }
 
-function findObsolescence({ clusterId }: ReplaceRecord, member: MemberView | undefined, observation: Observation) {
+function findObsolescence(record: ReplaceRecord, member: MemberView | undefined, observation: Observation) {
   const { view, statefulSet, podName } = observation;
   if (!hasQuorum(view)) return null;
-  if (view.clusterId !== clusterId) return 'restored';
+  if (view.clusterId !== record.clusterId) return 'restored';
+  if (member !== undefined && worksOnNewClaims(member, record, observation)) return 'repaired';
   return member === undefined && !listPodNames(statefulSet).includes(podName) ? 'shrunk' : null;
+}
+
+/** A restore by hand with the original token gives the cluster and its members their old IDs. */
+function worksOnNewClaims({ id, health }: MemberView, record: ReplaceRecord, objects: Objects): boolean {
+  const hasNewClaims = record.claims.length > 0 && listOldClaims(record, objects).length === 0;
+  return (
+    id === record.memberId && health === 'Healthy' && hasNewClaims && findPod(objects)?.metadata?.uid !== record.podUid
+  );
 }
 
 function hasOldVolume(record: ReplaceRecord, observation: Observation): boolean {

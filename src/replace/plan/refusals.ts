@@ -14,7 +14,10 @@ export type Refusal =
   | SetupRefusal;
 
 type EtcdRefusal =
-  | { readonly kind: 'no-quorum' | 'unreachable' | 'others-unhealthy'; readonly problems: readonly string[] }
+  | {
+      readonly kind: 'no-quorum' | 'unreachable' | 'no-port-forward' | 'others-unhealthy' | 'rollout-needs-health';
+      readonly problems: readonly string[];
+    }
   | { readonly kind: 'learner'; readonly member: string }
   | { readonly kind: 'too-few-voters'; readonly voters: number }
   | { readonly kind: 'silent-leader' | 'corrupt-alarm' }
@@ -132,6 +135,16 @@ function describeRefusal(refusal: Refusal, target: Target): readonly [cause: str
         `no member answers through kubectl port-forward, although their pods are Ready${formatProblems(refusal.problems)}`,
         `check the EtcdGuard's spec.members. If etcd doesn't listen on its pod's loopback address, ${byHand}`,
       ];
+    case 'no-port-forward':
+      return [
+        `not every Ready pod can be reached${formatProblems(refusal.problems)}`,
+        'try again. If a node has just been lost, Kubernetes needs a minute to notice that.',
+      ];
+    case 'rollout-needs-health':
+      return [
+        `rolling updates stay off, because a rollout would restart members while others are not healthy${formatProblems(refusal.problems)}`,
+        `wait until they are healthy, or ${byHand}`,
+      ];
     case 'others-unhealthy':
       return [
         `not all other members are healthy${formatProblems(refusal.problems)}`,
@@ -204,7 +217,10 @@ function describeRefusal(refusal: Refusal, target: Target): readonly [cause: str
     case 'claim-not-recreated':
       return [`the PVC ${refusal.claim} comes from no volumeClaimTemplate, so nothing would recreate it`, byHand];
     case 'shared-claim':
-      return [`${refusal.pod} also uses the PVC ${refusal.claim}`, byHand];
+      return [
+        `${refusal.pod} also uses the PVC ${refusal.claim}`,
+        `if that pod is no member of etcd, delete it first. Otherwise ${byHand}`,
+      ];
     case 'not-retainable':
       return [
         `the PersistentVolume ${refusal.volume} can't be retained: ${refusal.detail}`,

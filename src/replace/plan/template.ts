@@ -42,6 +42,7 @@ export const readTemplate = memoize((context: Context): MemberTemplate => {
   const settings = readSettings(container, pod, context);
   const addsItself = hasBitnamiScript(container);
   checkStartsEmpty(container, pod, settings);
+  checkInitContainers(pod, context);
   if (!addsItself) checkStartsPlainly(container, pod, context);
   const joins = joinsWithoutData(pod, container.name, context);
   const edited = withContainer(pod, setExisting(container, findStateSetting(container)));
@@ -116,9 +117,10 @@ function withContainer(pod: Pod, container: Container): Pod {
 
 /** True for Bitnami's image, including a renamed copy that Bitnami's chart runs. */
 function hasBitnamiScript(container: Container): boolean {
-  const { command = [], env = [] } = container;
+  const { command = [], args: [program = 'run.sh'] = [], env = [] } = container;
   const isFromChart = command.length === 0 && env.some(({ name }) => name === 'ETCD_ON_K8S');
-  return isFromChart || getImageDefaults(container).addsMember === true;
+  // With another program as its argument, the entrypoint skips the setup that adds the member.
+  return (isFromChart || getImageDefaults(container).addsMember === true) && program.endsWith('run.sh');
 }
 
 function checkStartsEmpty(container: Container, pod: Pod, settings: EtcdSettings): void {
@@ -137,6 +139,14 @@ function checkStartsPlainly(container: Container, pod: Pod, { configMaps }: Cont
   const startsEtcd = startsEtcdDirectly(words[0]?.startsWith('-') ? { ...inlined, args: [] } : inlined);
   if (!startsEtcd || text.includes('etcdctl') || (text.match(STATE_MENTION)?.length ?? 0) > 1)
     refuse({ kind: 'start-script' });
+}
+
+/** An init container with etcd's tools may add the member, or restore a snapshot into the empty volume. */
+function checkInitContainers(pod: Pod, { configMaps }: Context): void {
+  for (const container of pod.spec?.initContainers ?? []) {
+    const text = getCommandLine(inlineConfigMaps({ container, pod: parsePod(pod), configMaps })).join(' ');
+    if (/etcd(ctl|utl)/.test(text) && /\b(member|restore)\b/.test(text)) refuse({ kind: 'start-script' });
+  }
 }
 
 function findStorage(container: Container, pod: Pod, context: Context) {

@@ -6,7 +6,7 @@ import type { KeyCount } from '../../etcd/types.ts';
 import { findManagingTool } from '../../objects/managing-tool.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { quoteForShell } from '../../text/shell.ts';
-import { findProblem, hasDoomedClaim, listOthers, listPodsToRoll } from '../plan/checks.ts';
+import { findProblem, hasDoomedClaim, listOthers, listPodsThatRolloutWipes, listPodsToRoll } from '../plan/checks.ts';
 import { noteEdits } from '../plan/edits.ts';
 import type { Wait } from '../plan/next-step.ts';
 import { findPod, type Observation, type VolumeState } from '../plan/observation.ts';
@@ -131,10 +131,7 @@ export function describeWait(wait: Wait, { pod, statefulSet, kubectl }: Request)
 
 export function formatResult(record: ReplaceRecord, observation: Observation, request: Request): string {
   const progress = getProgress(record, observation);
-  const outcome =
-    progress.kind === 'joined'
-      ? formatSuccess(record, progress.member)
-      : 'The replacement has ended, and the StatefulSet is as it was.';
+  const outcome = progress.kind === 'joined' ? formatSuccess(record, progress.member) : 'The replacement has ended.';
   const remaining = new Set(listOldClaims(record, observation).map(({ metadata }) => metadata?.uid));
   const volumes = record.claims.flatMap((claim) =>
     remaining.has(claim.uid) ? describeUsedVolume(claim, observation) : describeOldVolume(claim, record, request),
@@ -165,6 +162,23 @@ function describeOldVolume(claim: OldClaim, { claims }: ReplaceRecord, { kubectl
   ];
 }
 
-export function formatUnfinished({ pod, resumeCommand }: Request): string {
-  return `UNFINISHED: the replacement of ${pod} has begun. To finish it, run:\n  ${resumeCommand}\nIf the new member can't start, see ${formatRepairLink('replace-a-member')}`;
+export function formatHold(record: ReplaceRecord, observation: Observation): string {
+  const pods = listPodsThatRolloutWipes(record, observation).join(', ');
+  return `Warning: the update strategy stays OnDelete, because a rollout would delete the data of ${pods}. It was ${formatStrategy(record)}. To set it back, see ${formatRepairLink('resume-rolling-updates')}`;
+}
+
+export function formatUnfinished(record: ReplaceRecord, { pod, resumeCommand }: Request): string {
+  const edits = [
+    ...(record.strategy ? [`the update strategy OnDelete instead of ${formatStrategy(record)}`] : []),
+    ...(record.state ? ['initial-cluster-state=existing, with which no new cluster can bootstrap'] : []),
+  ];
+  return [
+    `UNFINISHED: the replacement of ${pod} has begun. To finish it, run:\n  ${resumeCommand}`,
+    ...(edits.length > 0 ? [`Until then, the StatefulSet may have ${edits.join(', and ')}.`] : []),
+    `If the new member can't start, see ${formatRepairLink('replace-a-member')}`,
+  ].join('\n');
+}
+
+function formatStrategy({ strategy }: ReplaceRecord): string {
+  return toSingleLine(JSON.stringify(strategy?.original ?? {}));
 }

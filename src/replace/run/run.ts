@@ -1,23 +1,24 @@
 /* The sequence of a run: check, show the plan, ask, and take the steps. A resumed run goes through the same. */
-import { isLeader } from '../../decision/cluster-view.ts';
-import { describeCause } from '../../decision/messages/causes.ts';
 import { Lock, LockedError } from '../../repair/lock.ts';
 import { UNCHANGED, type Outcome } from '../../repair/ports.ts';
-import { ExpectedError, formatError } from '../../text/error.ts';
-import { checkQuorum, checkReplacement, checkStatefulSet, isLoginProblem, listOthers } from '../plan/checks.ts';
+import { formatError } from '../../text/error.ts';
+import { checkQuorum, checkReplacement, checkStatefulSet } from '../plan/checks.ts';
+import { hasOwnHold } from '../plan/edits.ts';
 import { findNextStep, findStepBack } from '../plan/next-step.ts';
 import { getStatefulSetName, type Observation } from '../plan/observation.ts';
 import { beginRecord, getProgress, noteProgress } from '../plan/progress.ts';
 import { formatRecord, parseRecord, type ReplaceRecord } from '../plan/record.ts';
 import { formatRefusal, refuse, RefusalError } from '../plan/refusals.ts';
+import { checkAccess, checkPermissions } from './access.ts';
 import { Loop } from './loop.ts';
-import { formatMembers, formatPlan, formatResult, formatUnfinished } from './messages.ts';
+import { formatHold, formatMembers, formatPlan, formatResult, formatUnfinished } from './messages.ts';
 import { Observer } from './observer.ts';
-import type { Permission, Ports } from './ports.ts';
+import type { Ports } from './ports.ts';
 import type { Request } from './request.ts';
 
 const OBSOLETE = {
   restored: 'etcd has a new cluster ID, as after a restore',
+  repaired: 'the member works again on a new PVC',
   shrunk: 'the StatefulSet has been scaled down',
 };
 
@@ -62,7 +63,7 @@ class Run {
   async #replace(): Promise<void> {
     const { request, ports, observer, lock } = this;
     lock.record = this.#checkRecord(parseRecord((await observer.readObjects()).statefulSet.metadata?.annotations));
-    await this.#checkPermissions();
+    await checkPermissions(request.statefulSet, ports);
     const observation = await observer.observe();
     checkQuorum(observation);
     const isResumed = lock.record !== null;
@@ -75,7 +76,7 @@ class Run {
     const record = this.#checkRecord(lock.record) ?? planned;
     if (lock.record === null) await lock.save(record);
     const end = await new Loop(this, record).run((current, observed) => findNextStep(current, observed, request));
-    ports.say(formatResult(end.record, end.observation, request));
+    await this.#sayResult(end.record, end.observation);
   }
 
   /** Checks what is left to do, and shows it. Returns false if that is only to wait, and to take back the edits. */
@@ -87,7 +88,7 @@ class Run {
     if (progress.kind !== 'to-remove' && progress.kind !== 'removed') return false;
     const noted = noteProgress(record, progress, observation);
     checkReplacement(noted, observation, request);
-    await this.#checkAccess(noted, observation);
+    await checkAccess(noted, observation, ports);
     const counts = [...observation.proof.keys()].map(async (pod) => [pod, await ports.etcd.countKeys(pod)] as const);
     ports.say(formatMembers(observation, new Map(await Promise.all(counts))));
     ports.say(formatPlan(noted, observation, request));
@@ -101,31 +102,18 @@ class Run {
     return refuse(isOwnPod ? { kind: 'other-replacement', pod: record.pod } : { kind: 'unreadable-record' });
   }
 
-  /** A missing permission to read fails by itself, before anything is changed. */
-  async #checkPermissions(): Promise<void> {
-    const permissions: readonly Permission[] = [
-      ['patch', `statefulsets.apps/${this.request.statefulSet}`],
-      ['create', 'pods', '--subresource=portforward'],
-      ['patch', 'pods'],
-      ['delete', 'pods'],
-      ['delete', 'persistentvolumeclaims'],
-    ];
-    const allowed = await Promise.all(permissions.map((permission) => this.ports.kubernetes.isAllowed(permission)));
-    const missing = permissions.filter((_, index) => !allowed[index]).map((words) => words.join(' '));
-    if (missing.length > 0) refuse({ kind: 'permissions', missing });
-  }
-
-  /** Finds out before the member is removed whether etcd and the webhook will accept the steps. */
-  async #checkAccess(record: ReplaceRecord, observation: Observation): Promise<void> {
-    const { etcd, kubernetes } = this.ports;
-    const [follower = ''] = listOthers(record, observation)
-      .filter(({ id }) => !isLeader(observation.view, id))
-      .flatMap(({ pods }) => pods);
-    const cause = await etcd.findRootProblem(follower);
-    if (cause !== null && isLoginProblem(cause)) refuse({ kind: 'login', detail: describeCause(cause) });
-    if (cause !== null) throw new ExpectedError(`${follower} has not checked the login: ${describeCause(cause)}`);
-    const detail = await kubernetes.findWebhookProblem(follower);
-    if (detail !== null) refuse({ kind: 'webhook', detail });
+  /** Names a volume only if it still belongs to the old PVC. A static one may be the new member's by now. */
+  async #sayResult(record: ReplaceRecord, observation: Observation): Promise<void> {
+    const { request, ports } = this;
+    const claims = record.claims.map(async (claim) => {
+      const { name, uid, volume } = claim;
+      const object =
+        volume === undefined ? null : await ports.kubernetes.readPersistentVolume(volume).catch(() => null);
+      const isKept = object?.spec?.claimRef?.uid === uid && object.spec.persistentVolumeReclaimPolicy === 'Retain';
+      return isKept ? claim : { name, uid };
+    });
+    ports.say(formatResult({ ...record, claims: await Promise.all(claims) }, observation, request));
+    if (hasOwnHold(record, observation.statefulSet)) ports.say(formatHold(record, observation));
   }
 
   async #acquireLock(): Promise<void> {
@@ -137,12 +125,12 @@ class Run {
     const { request, lock } = this;
     const refusal = error instanceof RefusalError ? error.refusal : null;
     const cause = refusal === null ? formatError(error) : formatRefusal(refusal, request);
-    const isOwn = lock.record?.pod === request.pod && !(error instanceof LockedError);
-    if (!isOwn) return { exitCode: 1, failure: { cause, state: UNCHANGED } };
+    if (lock.record?.pod !== request.pod || error instanceof LockedError)
+      return { exitCode: 1, failure: { cause, state: UNCHANGED } };
     // After any other failure the user is expected to resume, but a refusal may be permanent.
     if (refusal !== null && !request.dryRun && (await this.#tryToGiveUp()))
       return { exitCode: 1, failure: { cause, state: 'The member was not removed, and nothing is left to finish.' } };
-    return { exitCode: 3, failure: { cause, state: formatUnfinished(request) } };
+    return { exitCode: 3, failure: { cause, state: formatUnfinished(lock.record, request) } };
   }
 
   /** If that fails too, the user is told of the refusal, and that the replacement is unfinished. */
@@ -152,7 +140,7 @@ class Run {
 
   /** Takes the edits back and ends the record, if the old member is still there. Returns false or rejects otherwise. */
   async #giveUp(): Promise<boolean> {
-    const { request, ports, observer, lock } = this;
+    const { observer, lock } = this;
     if (lock.record === null || findStepBack(lock.record, await observer.observe()) === null) return false;
     if (!this.#hasLock) await this.#acquireLock();
     const record = this.#checkRecord(lock.record);
@@ -163,7 +151,7 @@ class Run {
       if (step === null) throw new Error('the member has been removed meanwhile');
       return step;
     });
-    ports.say(formatResult(end.record, end.observation, request));
+    await this.#sayResult(end.record, end.observation);
     return true;
   }
 }
