@@ -107,6 +107,13 @@ describe('a replacement', () => {
     expect(findFaults(cluster, before)).toEqual([]);
   });
 
+  test('takes no further step until the controller has seen an edit', async () => {
+    const { cluster } = create();
+    const { output, changes } = await runCommand(cluster, { before: () => (cluster.observed.generation = 1) });
+    expect(output).toContain('timed out while waiting for the StatefulSet controller');
+    expect(changes).toEqual(['patchStatefulSet']);
+  });
+
   test('only shows its plan in a dry run', async () => {
     const { cluster, before } = create();
     const { exitCode, output } = await runCommand(cluster, { request: { dryRun: true } });

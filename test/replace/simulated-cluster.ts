@@ -53,7 +53,7 @@ export interface Pod {
 }
 
 /** Bitnami's script needs this long to notice that its member was removed, and to add it again on the old volume. */
-const READD_TICKS = 6;
+const READD_TICKS = 4;
 
 export class SimulatedCluster {
   spec: V1StatefulSetSpec;
