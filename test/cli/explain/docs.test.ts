@@ -42,7 +42,7 @@ function addLinks(text: string): string {
       (_, kind) => `use [break-glass](../operate/overrides.md#break-glass) on the ${kind === 'pvc' ? 'PVC' : 'pod'}.`,
     )
     .replaceAll(/docs\/(([\w/-]+\.md)[#\w-]*)/g, '[$2](../$1)')
-    .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](../repair/members.md)')
+    .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](../repair/members.md#replace-a-member)')
     .replaceAll(
       /see ([A-Z]\w+)/g,
       (_, reason: string) => `see ${linkTo(reason, reason in DENIALS ? 'operate/refused.md' : 'reference/reasons.md')}`,
