@@ -58,6 +58,10 @@ export function toClaim({ name, uid, volume, isTerminating }: Claim): ClaimObjec
   };
 }
 
+export function toUnboundClaim(claim: Claim): ClaimObject {
+  return { metadata: toClaim(claim).metadata ?? {}, spec: {}, status: { phase: 'Pending' } };
+}
+
 export function buildGuard(name = 'kv', content: object = {}) {
   const metadata = { name, namespace: NAMESPACE, uid: `guard-${name}`, resourceVersion: '1' };
   return { metadata, spec: { selector: { matchLabels: LABELS } }, ...content };

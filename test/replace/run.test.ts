@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { REPLACE_ANNOTATION } from '../../src/objects/replace-annotation.ts';
 import { LOCK_ANNOTATION } from '../../src/repair/lock.ts';
 import { ExpectedError } from '../../src/text/error.ts';
+import { toClaim, toUnboundClaim } from './api-objects.ts';
 import { DenialError, runCommand, type Call, type RunOptions } from './fake-ports.ts';
 import { getContainer, getPeerUrl, getState, setVariable, STATE, type Shape } from './objects.ts';
 import { findFaults, findHarm, findLeftovers, snapshot } from './outcome.ts';
@@ -61,6 +62,28 @@ describe('a replacement', () => {
   test("deletes the old pod right after the removal, before Bitnami's script can erase its volume", async () => {
     const { calls } = await runCommand(create({ start: 'Bitnami' }).cluster);
     expect(calls.slice(calls.indexOf('removeMember')).slice(1, 3)).toEqual(['deleteClaim', 'deletePod']);
+  });
+
+  test('keeps a new PVC that appears between reading the old pod and reading the PVCs', async () => {
+    const { cluster, before } = create();
+    const old = new Set(cluster.claims);
+    for (const claim of old) claim.isTerminating = claim.name === `data-${POD}`;
+    const listClaims = async () => {
+      if (cluster.findPod()?.isTerminating !== true) return cluster.claims.map(toClaim);
+      cluster.pods = cluster.pods.filter(({ name }) => name !== POD);
+      cluster.claims = cluster.claims.filter(({ isTerminating }) => !isTerminating);
+      cluster.settle();
+      return cluster.claims.map((claim) => (old.has(claim) ? toClaim(claim) : toUnboundClaim(claim)));
+    };
+    const { exitCode, changes } = await runCommand(cluster, { kubernetes: { listClaims } });
+    expect([exitCode, changes.includes('deleteClaim'), findFaults(cluster, before)]).toEqual([0, false, []]);
+  });
+
+  test('names the retained volume of a PVC that was bound only after the replacement had begun', async () => {
+    const { cluster } = create();
+    const listClaims = async () => cluster.claims.map(cluster.generation === 1 ? toUnboundClaim : toClaim);
+    const { output } = await runCommand(cluster, { kubernetes: { listClaims } });
+    expect(output).toMatch(/patch pv pv-4 -p '.*"Delete"}}'$/);
   });
 
   test.each(['existing', 'Bitnami'] as const)('with the start "%s" leaves the spec alone', async (start) => {

@@ -59,7 +59,7 @@ export function noteProgress(record: ReplaceRecord, progress: Progress, observat
   const template = readTemplate(observation);
   const isUsed =
     progress.kind === 'to-remove' || record.newMemberId !== undefined || mayHaveBootstrapped(observation, template);
-  return isUsed ? withCurrentVolume(record, observation, template) : record;
+  return withBoundVolumes(isUsed ? withCurrentVolume(record, observation, template) : record, observation);
 }
 
 /** Returns the recorded PVCs that still exist. Whoever can edit the StatefulSet can write the record, so only the pod's own count. */
@@ -100,7 +100,9 @@ function hasOldVolume(record: ReplaceRecord, observation: Observation): boolean 
 }
 
 /** With the state `new`, etcd fills an empty volume with the old member's ID, and can then never join from it. */
-function mayHaveBootstrapped(objects: Objects, { container }: MemberTemplate): boolean {
+function mayHaveBootstrapped(objects: Objects, { container, claims }: MemberTemplate): boolean {
+  // The pod may have gone since it was read. An unbound PVC is then that of the next pod, and has no data.
+  if (claims.flatMap((name) => findClaim(objects, name) ?? []).some(({ spec }) => !spec?.volumeName)) return false;
   const pod = findPod(objects);
   return pod !== undefined && isScheduled(pod) && !joinsWithoutData(pod, container.name, objects);
 }
@@ -113,6 +115,16 @@ function withCurrentVolume(record: ReplaceRecord, objects: Objects, template: Me
     .map((claim) => toOldClaim(claim, objects));
   const claims = [...record.claims, ...added];
   return { ...rest, podUid: findPod(objects)?.metadata?.uid ?? record.podUid, claims };
+}
+
+/** A PVC may get its volume after it was recorded. The result has to name that volume too. */
+function withBoundVolumes(record: ReplaceRecord, objects: Objects): ReplaceRecord {
+  const existing = listOldClaims(record, objects);
+  const claims = record.claims.map((old) => {
+    const claim = existing.find(({ metadata }) => metadata?.uid === old.uid);
+    return claim === undefined || old.volume !== undefined ? old : toOldClaim(claim, objects);
+  });
+  return { ...record, claims };
 }
 
 function toOldClaim({ metadata: { name = '', uid = '' } = {}, spec }: Claim, { volumes }: Objects): OldClaim {
