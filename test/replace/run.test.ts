@@ -351,7 +351,8 @@ describe('a resumed replacement', () => {
   test('stays unfinished if the answer is no after the removal', async () => {
     const { cluster } = create();
     await runUntil(cluster, 'removeMember');
-    const { exitCode, changes } = await runCommand(cluster, { confirm: async () => false });
+    const { exitCode, changes, output } = await runCommand(cluster, { confirm: async () => false });
+    expect(output).toMatch(/will:\n {2}- keep its edits .*\n {2}- delete the PVC/);
     expect([exitCode, changes]).toEqual([3, []]);
   });
 

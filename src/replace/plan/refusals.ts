@@ -118,7 +118,7 @@ function describeRefusal(refusal: Refusal, target: Target): readonly [cause: str
     case 'login':
       return [
         `changing the member list requires a user of etcd with the role root: ${refusal.detail}`,
-        "put that user's password into a file, and add --password-file FILE. Unless the user is root, also add --user NAME.",
+        "the first line of the file in --password-file FILE must be that user's password. Unless the user is root, also add --user NAME.",
       ];
     case 'webhook':
       return [

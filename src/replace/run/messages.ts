@@ -7,7 +7,7 @@ import { findManagingTool } from '../../objects/managing-tool.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import { findProblem, hasDoomedClaim, listOthers, listPodsThatRolloutWipes, listPodsToRoll } from '../plan/checks.ts';
-import { noteEdits } from '../plan/edits.ts';
+import { isHeld, noteEdits } from '../plan/edits.ts';
 import type { Wait } from '../plan/next-step.ts';
 import { findPod, type Observation, type VolumeState } from '../plan/observation.ts';
 import { findMember, getProgress, listOldClaims } from '../plan/progress.ts';
@@ -33,13 +33,9 @@ export function formatMembers(observation: Observation, counts: ReadonlyMap<stri
 export function formatPlan(record: ReplaceRecord, observation: Observation, request: Request): string {
   const template = readTemplate(observation);
   const member = findMember(record, observation);
-  const { strategy, state } = noteEdits(record, observation, template);
-  const edits = [
-    ...(strategy ? ['turn rolling updates off'] : []),
-    ...(state ? ['set initial-cluster-state to existing'] : []),
-  ];
+  const edits = describeEdits(noteEdits(record, observation, template), observation, template);
   const steps = [
-    edits.length > 0 && `${edits.join(' and ')} in the StatefulSet, and take that back at the end`,
+    ...edits,
     member && isLeader(observation.view, member.id) && 'transfer the leadership',
     member && `remove the member ${member.id} from etcd`,
     ...describeDeletions(record, observation, template),
@@ -53,6 +49,15 @@ export function formatPlan(record: ReplaceRecord, observation: Observation, requ
     ...(edits.length > 0 ? describeGitOps(observation) : []),
   ];
   return [`To replace ${record.pod}, this command will:`, ...steps.map((step) => `  - ${step}`), ...notes].join('\n');
+}
+
+function describeEdits({ strategy, state }: ReplaceRecord, { statefulSet }: Observation, { joins }: MemberTemplate) {
+  const due = [
+    ...(strategy && !isHeld(statefulSet) ? ['turn rolling updates off'] : []),
+    ...(joins ? [] : ['set initial-cluster-state to existing']),
+  ];
+  if (due.length > 0) return [`${due.join(' and ')} in the StatefulSet, and take that back at the end`];
+  return (strategy ?? state) ? ['keep its edits of the StatefulSet until the end, and then take them back'] : [];
 }
 
 function describeDeletions(record: ReplaceRecord, observation: Observation, template: MemberTemplate): string[] {
