@@ -188,9 +188,10 @@ function buildConditions(
   now: string,
 ): readonly ObservedCondition[] {
   const { status, reason, message } = Accepted;
+  const isReplacing = extras.ReplacementFinished !== null;
   const statesByType: Readonly<Record<(typeof CONDITION_TYPES)[number], ConditionState | null>> = {
     ...extras,
-    DataKept: extras.DataKept ?? buildDataKeptCondition(cluster),
+    DataKept: extras.DataKept ?? buildDataKeptCondition(cluster, isReplacing),
     Accepted: { status, reason, message },
     ...('failure' in cluster
       ? {
@@ -201,7 +202,7 @@ function buildConditions(
         }
       : {
           Reachable: buildReachableCondition(cluster),
-          ...buildMemberConditions(cluster, extras.ReplacementFinished !== null),
+          ...buildMemberConditions(cluster, isReplacing),
           Writable: buildWritableCondition(cluster.view),
         }),
   };

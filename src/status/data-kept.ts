@@ -13,10 +13,15 @@ interface Cluster {
 
 /**
  * Returns the DataKept=False condition if any member would lose its data with its pod, and null
- * otherwise.
+ * otherwise. A replacement deletes the PVC of the member that it has removed, so that pod does not count.
  */
-export function buildDataKeptCondition({ guard, pods = [], view }: Cluster): ConditionState | null {
-  const affected = pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined);
+export function buildDataKeptCondition(
+  { guard, pods = [], view }: Cluster,
+  isReplacing = false,
+): ConditionState | null {
+  const isRemoved = (pod: string): boolean =>
+    view?.memberListState === 'agreed' && view.candidateMemberIds(pod).every((id) => id === null);
+  const affected = pods.filter(({ name, dataAtRisk }) => dataAtRisk !== undefined && !(isReplacing && isRemoved(name)));
   if (affected.length === 0) return null;
   const names = formatNames(affected.map(({ name, dataAtRisk }) => `${name} (${dataAtRisk})`));
   const context = { situation: { guards: guard ? [guard] : [], pods }, view: view ?? null };

@@ -66,7 +66,7 @@ const silence = { kind: 'silent', cause: { kind: 'ConnectionRefused' } } as cons
 
 /** The type makes sure that each refusal has a case. One can only come at the end of a run, and is in run.test.ts. */
 const CASES: Readonly<Record<Exclude<Refusal['kind'], 'rollout-needs-health'>, readonly Case[]>> = {
-  'no-stateful-set': [{ kubernetes: { findStatefulSet: async () => null }, says: /belongs to no StatefulSet/ }],
+  'no-stateful-set': [{ kubernetes: { findStatefulSet: async () => null }, says: /has no StatefulSet kv,/ }],
   operator: [
     {
       prepare: (cluster) => void cluster.ownerReferences.push({ kind: 'Etcd', name: 'main' }),
@@ -200,7 +200,7 @@ const CASES: Readonly<Record<Exclude<Refusal['kind'], 'rollout-needs-health'>, r
     { getStatus: (cluster) => recordVolume(cluster, { raftIndex: '900' }), says: /had reached raft index 900/ },
     { getStatus: (cluster) => recordVolume(cluster, { clusterId: 'c2' }), says: /is of cluster id c2/ },
   ],
-  'not-recreated': [{ request: { pod: 'kv-3' }, says: /would not recreate kv-3/ }],
+  'not-recreated': [{ request: { pod: 'kv-3' }, says: /has no replica kv-3/ }],
   strategy: [
     { change: (spec) => void (spec.updateStrategy = { type: 'Recreate' }), says: /strategy is Recreate/ },
     {

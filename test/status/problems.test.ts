@@ -922,6 +922,17 @@ describe('what a repair has left over', () => {
       },
     );
 
+    test("is not hidden by the PVC that it has deleted, but by another member's", async () => {
+      removeMember();
+      api.merge(PVC, 'data-etcd-2', TERMINATING);
+      await recordReplacement(RECORD);
+      expect(getStatus().reason).toBe('ReplacementUnfinished');
+      api.merge(PVC, 'data-etcd-1', TERMINATING);
+      await advance(INTERVAL_MS);
+      expect(getStatus().reason).toBe('ClaimTerminating');
+      expect(findCondition('DataKept')?.message).not.toContain('etcd-2');
+    });
+
     test('ranks above an unhealthy voter, and below a lost quorum and a restore', async () => {
       etcd.stop('etcd-2');
       await recordReplacement(RECORD);

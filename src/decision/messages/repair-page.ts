@@ -9,6 +9,7 @@ const REPAIR_LINKS = {
   'nodes-are-lost': 'docs/repair/lost-quorum.md#nodes-are-lost',
   'pods-are-missing': 'docs/repair/lost-quorum.md#pods-are-missing',
   'replace-a-member': 'docs/repair/members.md#replace-a-member',
+  'what-the-command-needs': 'docs/repair/members.md#what-the-command-needs',
   'resume-rolling-updates': 'docs/repair/members.md#resume-rolling-updates',
   'turn-rolling-updates-off': 'docs/repair/members.md#turn-rolling-updates-off',
   'a-member-has-bootstrapped-its-own-cluster': 'docs/repair/members.md#a-member-has-bootstrapped-its-own-cluster',

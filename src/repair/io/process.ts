@@ -52,7 +52,9 @@ export async function runProcess<T>(
     const result = await read(stdout);
     const code = await ended;
     if (code instanceof Error)
-      throw new ExpectedError(`${program} can't be run (${getErrorCode(code)}). Run this on a machine that has it`);
+      throw new ExpectedError(
+        `${program} can't be run (${getErrorCode(code)}). Run this on a machine that has it, not in etcd-guard's pod: docs/reference/command-line.md#install`,
+      );
     if (code !== 0) throw new ProcessError(code, await stderrText);
     return result;
   };

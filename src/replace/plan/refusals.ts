@@ -76,7 +76,7 @@ function describeRefusal(refusal: Refusal, target: Target): readonly [cause: str
   switch (refusal.kind) {
     case 'no-stateful-set':
       return [
-        `${pod} belongs to no StatefulSet of this namespace`,
+        `this namespace has no StatefulSet ${statefulSet}, to which a pod ${pod} would belong`,
         "check the pod's name and the namespace. If an operator runs etcd, follow its manual.",
       ];
     case 'operator':
@@ -109,7 +109,10 @@ function describeRefusal(refusal: Refusal, target: Target): readonly [cause: str
     case 'not-confirmed':
       return ['the answer was not yes', 'to replace the member, run the command again and type yes, or add --yes.'];
     case 'permissions':
-      return [`you lack these permissions: ${refusal.missing.join(', ')}`, 'get them, or ask somebody who has them.'];
+      return [
+        `you lack these permissions: ${refusal.missing.join(', ')}`,
+        `get them, or ask somebody who has them: ${formatRepairLink('what-the-command-needs')}`,
+      ];
     case 'credentials':
       return [
         `the EtcdGuard's credentials for etcd can't be used: ${refusal.detail}`,
@@ -174,7 +177,7 @@ function describeRefusal(refusal: Refusal, target: Target): readonly [cause: str
       ];
     case 'not-recreated':
       return [
-        `StatefulSet ${statefulSet} would not recreate ${pod}`,
+        `StatefulSet ${statefulSet} has no replica ${pod}, or is being deleted`,
         `check the pod's name, and the StatefulSet's replicas:\n  ${kubectl} get statefulset ${statefulSet}`,
       ];
     case 'strategy':

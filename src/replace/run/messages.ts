@@ -17,6 +17,8 @@ import type { Request } from './request.ts';
 
 const COLUMNS = ['POD', 'MEMBER', 'REVISION', 'KEYS', 'STATE'].map((title) => ({ title }));
 
+const NO_SPARE_MEMBER = "Until then, etcd can't spare another member, so don't drain its nodes.";
+
 /** `counts` is by pod name. */
 export function formatMembers(observation: Observation, counts: ReadonlyMap<string, KeyCount | null>): string {
   const rows = observation.view.members.map((member) => {
@@ -43,6 +45,7 @@ export function formatPlan(record: ReplaceRecord, observation: Observation, requ
     'wait until that member has copied the data from the others',
   ].filter((step) => typeof step === 'string');
   const notes = [
+    ...(listOthers(record, observation).length === 2 ? [NO_SPARE_MEMBER] : []),
     ...describeLostNode(observation),
     ...describeDoomedClaims(record, observation, request),
     ...describeRollout(record, observation),
@@ -56,8 +59,8 @@ function describeEdits({ strategy, state }: ReplaceRecord, { statefulSet }: Obse
     ...(strategy && !isHeld(statefulSet) ? ['turn rolling updates off'] : []),
     ...(joins ? [] : ['set initial-cluster-state to existing']),
   ];
-  if (due.length > 0) return [`${due.join(' and ')} in the StatefulSet, and take that back at the end`];
-  return (strategy ?? state) ? ['keep its edits of the StatefulSet until the end, and then take them back'] : [];
+  if (due.length > 0) return [`${due.join(' and ')} in the StatefulSet, and revert that at the end`];
+  return (strategy ?? state) ? ['keep its edits of the StatefulSet until the end, and then revert them'] : [];
 }
 
 function describeDeletions(record: ReplaceRecord, observation: Observation, template: MemberTemplate): string[] {

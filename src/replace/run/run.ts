@@ -62,8 +62,8 @@ class Run {
 
   async #replace(): Promise<void> {
     const { request, ports, observer, lock } = this;
-    lock.record = this.#checkRecord(parseRecord((await observer.readObjects()).statefulSet.metadata?.annotations));
     await checkPermissions(request.statefulSet, ports);
+    lock.record = this.#checkRecord(parseRecord((await observer.readObjects()).statefulSet.metadata?.annotations));
     const observation = await observer.observe();
     checkQuorum(observation);
     const isResumed = lock.record !== null;
@@ -84,7 +84,7 @@ class Run {
     const { request, ports } = this;
     const progress = getProgress(record, observation);
     if (this.lock.record !== null) ports.say(`Resuming the replacement of ${record.pod}.`);
-    if (progress.kind === 'obsolete') ports.say(`Since ${OBSOLETE[progress.cause]}, it only takes back its edits.`);
+    if (progress.kind === 'obsolete') ports.say(`Since ${OBSOLETE[progress.cause]}, it only reverts its edits.`);
     if (progress.kind !== 'to-remove' && progress.kind !== 'removed') return false;
     const noted = noteProgress(record, progress, observation);
     checkReplacement(noted, observation, request);

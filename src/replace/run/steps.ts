@@ -10,9 +10,9 @@ export type Action = Exclude<Step, { kind: 'wait' | 'save' | 'end' }>;
 const PATCH_LINES = {
   'hold-rollouts': 'Turned rolling updates off, so that no other pod restarts',
   'set-state': 'Set initial-cluster-state to existing in the template',
-  'take-back-state': 'Took back the edit of initial-cluster-state',
+  'take-back-state': 'Reverted the edit of initial-cluster-state',
   'resume-rollouts': 'Turned rolling updates back on',
-  'give-back-fields': 'Gave the edited fields back to their former managers',
+  'give-back-fields': 'Restored the managedFields, so that the next Helm upgrade has no conflict',
 };
 
 export async function perform(step: Action, record: ReplaceRecord, observation: Observation, ports: Ports) {
@@ -36,7 +36,7 @@ export async function perform(step: Action, record: ReplaceRecord, observation: 
     case 'add-member':
       await etcd.addMember(step.via, record.peerUrls);
       ports.say(`Added a member with the peer URL ${record.peerUrls.join(',')}`);
-      return ports.say('  Until now, its container could only fail. It joins at its next start, within 5 minutes.');
+      return ports.say('  The pod is expected to crash until now. It joins at its next restart, within 5 minutes.');
     default:
       await kubernetes.patchStatefulSet(step.patch);
       return ports.say(PATCH_LINES[step.kind]);
