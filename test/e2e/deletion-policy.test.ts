@@ -293,8 +293,9 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
   });
 
   test('says why it keeps a PVC, and how to renew break-glass', async () => {
-    const setup = { ...breakGlass('x', '2020-01-01T00:00:00Z'), labels: {} };
-    const etcd = await createEtcd(setup);
+    // The printed override ends 15 minutes from now, which has to be after the last check.
+    const status = { lastCheckTime: new Date().toISOString() };
+    const etcd = await createEtcd({ ...breakGlass('x', '2020-01-01T00:00:00Z'), labels: {}, status });
     await expectRefused(etcd);
     expect(await tryDelete(etcd.claim)).toMatch(
       /is stopped or has no leader.* docs\/repair\/lost-quorum\.md .*lose its data/,
