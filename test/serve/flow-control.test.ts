@@ -5,7 +5,7 @@ import { parseConfig } from '../../src/cli/options.ts';
 import type { Backend } from '../../src/serve/backend.ts';
 import { serve } from '../../src/serve/serve.ts';
 import { toRecord } from '../../src/text/json.ts';
-import { SEATS } from '../../src/webhook/admission/flow-control.ts';
+import { REVIEWS_PER_SEAT, SEATS } from '../../src/webhook/admission/flow-control.ts';
 import { captureOutput } from '../cli/capture-output.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { createSource } from '../fakes/guards.ts';
@@ -73,16 +73,21 @@ function keepConnecting(port: number): () => void {
   return () => clearImmediate(timer);
 }
 
-test('serve lets deletions wait for a seat, and starts them one at a time while connections arrive', async () => {
+test.each([
+  ['different pods', SEATS, (index: number) => deleteReview(`etcd-${index}`)],
+  ['pods in different namespaces', SEATS, (index: number) => deleteReview('etcd-1', { namespace: `team-${index}` })],
+  ['the same pod', SEATS * REVIEWS_PER_SEAT, () => deleteReview('etcd-1')],
+])('serve queues deletions of %s, and starts them singly while connections arrive', async (_, seated, buildReview) => {
   const { port, reviews } = await startServe();
   const agent = new Agent();
   const stopConnecting = keepConnecting(port);
   onTestFinished(stopConnecting);
-  const call = { port, agent, path: '/validate?timeout=30s', body: JSON.stringify(deleteReview('etcd-1')) };
-  const answers = Promise.all(Array.from({ length: SEATS + WAITING }, () => send(call)));
+  const call = { port, agent, path: '/validate?timeout=30s' };
+  const bodies = Array.from({ length: seated + WAITING }, (__, index) => JSON.stringify(buildReview(index)));
+  const answers = Promise.all(bodies.map((body) => send({ ...call, body })));
 
-  await expect.poll(() => reviews.arrived).toBe(SEATS + WAITING);
-  expect(reviews.started).toHaveLength(SEATS);
+  await expect.poll(() => reviews.arrived).toBe(seated + WAITING);
+  expect(reviews.started).toHaveLength(seated);
 
   for (const goOn of reviews.started.splice(0)) goOn();
   await expect.poll(() => reviews.started.length).toBeGreaterThan(0);

@@ -99,7 +99,9 @@ function scheduleReview(request: ClaimRequest, timing: ReviewTiming, context: Cl
   const isRecorded = (filter: GuardFilter): boolean =>
     isRecordedVolume(request.namespace, request.claimUid ?? '', filter);
   return mustQueueDeletion(request, isRecorded, Date.now())
-    ? flowControl.runQueued('deletions', timing, (timingWithWait) => runReview(request, timingWithWait, context))
+    ? flowControl.runQueued({ queue: 'deletions' }, timing, (timingWithWait) =>
+        runReview(request, timingWithWait, context),
+      )
     : flowControl.runAtOnce(() => runReview(request, timing, context));
 }
 

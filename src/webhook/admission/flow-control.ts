@@ -8,8 +8,10 @@ import type { ReviewTiming } from './request.ts';
  * reviews start at once.
  */
 
-/** The seats of each queue. More would not raise the throughput, but would delay etcd's answers. */
+/** The seats of each queue. With more, a replica that is short of CPU would read etcd's answers too late. */
 export const SEATS = 8;
+/** Reviews of the same pod share their rounds, so this many of them can share a seat. */
+export const REVIEWS_PER_SEAT = 4;
 /** Once the process has been idle for this long during a review, that review is only waiting, and gives up its seat. */
 const MAX_SEAT_IDLE_MS = 200;
 /** How often the queues are checked, since neither idle time nor the end of a backlog causes an event. */
@@ -39,14 +41,21 @@ export interface PendingConnections {
   readonly waitMs: number;
 }
 
-interface Seat {
+/** Where a review waits, and with which others it may share a seat. */
+export interface Flow {
+  readonly queue: QueueName;
+  /** As `namespace/name`. Without it, the review has a seat to itself. */
+  readonly pod?: string;
+}
+
+interface SeatedReview {
   /** Null for a review that never queues. */
-  readonly queue: QueueName | null;
+  readonly flow: Flow | null;
   readonly idleAtStartMs: number;
 }
 
 interface Waiter {
-  readonly queue: QueueName;
+  readonly flow: Flow;
   readonly untilMs: number;
   readonly start: () => void;
   readonly reject: (error: BusyError) => void;
@@ -56,7 +65,7 @@ export class FlowControl {
   readonly #connections: PendingConnections;
   readonly #getIdleMs: () => number;
   /** Both sets are ordered oldest first. */
-  readonly #seats = new Set<Seat>();
+  readonly #seated = new Set<SeatedReview>();
   readonly #waiters = new Set<Waiter>();
   #timer: NodeJS.Timeout | undefined;
 
@@ -68,7 +77,7 @@ export class FlowControl {
   /** True while reviews need all of the CPU, so that periodic checks should yield. */
   get isBusy(): boolean {
     this.#freeIdleSeats();
-    return this.#waiters.size > 0 || this.#seats.size >= SEATS;
+    return this.#waiters.size > 0 || this.#seated.size >= SEATS;
   }
 
   /** Starts a review that must not wait. */
@@ -80,31 +89,31 @@ export class FlowControl {
    * Starts the review when a seat is free, or rejects with a BusyError if none is free in time. `review` gets the
    * timing that includes the wait.
    */
-  runQueued<T>(queue: QueueName, timing: ReviewTiming, review: (timing: ReviewTiming) => Promise<T>): Promise<T> {
-    const isFirst = ![...this.#waiters].some((waiter) => waiter.queue === queue);
-    if (isFirst && this.#hasFreeSeat(queue, SEATS)) return this.#run(queue, () => review(timing));
+  runQueued<T>(flow: Flow, timing: ReviewTiming, review: (timing: ReviewTiming) => Promise<T>): Promise<T> {
+    const isFirst = ![...this.#waiters].some((waiter) => waiter.flow.queue === flow.queue);
+    if (isFirst && this.#hasFreeSeat(flow, SEATS)) return this.#run(flow, () => review(timing));
     const arrivedAtMs = timing.arrivedAtMs - this.#connections.waitMs;
-    const untilMs = arrivedAtMs + timing.timeoutMs * MAX_WAIT_SHARES[queue];
+    const untilMs = arrivedAtMs + timing.timeoutMs * MAX_WAIT_SHARES[flow.queue];
     return new Promise((resolve, reject) => {
-      const start = (): void => resolve(this.#run(queue, () => review({ ...timing, arrivedAtMs, wasQueued: true })));
+      const start = (): void => resolve(this.#run(flow, () => review({ ...timing, arrivedAtMs, wasQueued: true })));
       // Otherwise the review would continue in the trace of whichever review has scheduled the dispatch.
-      this.#waiters.add({ queue, untilMs, start: AsyncLocalStorage.bind(start), reject });
+      this.#waiters.add({ flow, untilMs, start: AsyncLocalStorage.bind(start), reject });
       if (this.#waiters.size === 1) this.#scheduleDispatch(DISPATCH_INTERVAL_MS);
     });
   }
 
   // Not async, because a suspended async function would keep the review's body in memory.
-  #run<T>(queue: QueueName | null, review: () => T | Promise<T>): Promise<T> {
-    const seat = { queue, idleAtStartMs: this.#getIdleMs() };
-    this.#seats.add(seat);
-    return this.#releaseAfter(seat, new Promise<T>((resolve) => resolve(review())));
+  #run<T>(flow: Flow | null, review: () => T | Promise<T>): Promise<T> {
+    const seated = { flow, idleAtStartMs: this.#getIdleMs() };
+    this.#seated.add(seated);
+    return this.#releaseAfter(seated, new Promise<T>((resolve) => resolve(review())));
   }
 
-  async #releaseAfter<T>(seat: Seat, result: Promise<T>): Promise<T> {
+  async #releaseAfter<T>(seated: SeatedReview, result: Promise<T>): Promise<T> {
     try {
       return await result;
     } finally {
-      this.#seats.delete(seat);
+      this.#seated.delete(seated);
       // The answer is sent before the next review starts.
       this.#scheduleDispatch(0);
     }
@@ -119,19 +128,20 @@ export class FlowControl {
     // A review that asks etcd slows down the accepts. Any other is short, and frees a connection for the next one.
     const etcdSeats = this.#connections.hasBacklog ? 0 : SEATS;
     const seats = { deletions: etcdSeats, memberEvictions: etcdSeats, otherEvictions: SEATS };
-    const deletions = [...this.#waiters].filter(({ queue }) => queue === 'deletions');
-    const evictions = [...this.#waiters].filter(({ queue }) => queue !== 'deletions');
+    const deletions = [...this.#waiters].filter(({ flow }) => flow.queue === 'deletions');
+    const evictions = [...this.#waiters].filter(({ flow }) => flow.queue !== 'deletions');
     const fullQueues = new Set<QueueName>();
     const nowMs = performance.now();
     for (const waiter of [...deletions, ...evictions]) {
+      const { queue } = waiter.flow;
       if (nowMs >= waiter.untilMs) {
         this.#waiters.delete(waiter);
         waiter.reject(new BusyError());
-      } else if (!fullQueues.has(waiter.queue) && this.#hasFreeSeat(waiter.queue, seats[waiter.queue])) {
+      } else if (!fullQueues.has(queue) && this.#hasFreeSeat(waiter.flow, seats[queue])) {
         this.#waiters.delete(waiter);
         waiter.start();
       } else {
-        fullQueues.add(waiter.queue);
+        fullQueues.add(queue);
       }
     }
     this.#scheduleDispatch(DISPATCH_INTERVAL_MS);
@@ -141,14 +151,20 @@ export class FlowControl {
    * Deletions, and reviews that never queue, count against the seats of every queue. One review of each queue may
    * always run, so that neither those reviews nor new connections can stop it.
    */
-  #hasFreeSeat(queue: QueueName, seats: number): boolean {
+  #hasFreeSeat(flow: Flow, seats: number): boolean {
     this.#freeIdleSeats();
-    const taken = [...this.#seats].filter((seat) => [queue, 'deletions', null].includes(seat.queue));
-    return taken.length < seats || !taken.some((seat) => seat.queue === queue);
+    const running = [...this.#seated].map((seated) => seated.flow);
+    const rivals = running.filter((other) => other === null || [flow.queue, 'deletions'].includes(other.queue));
+    return countSeats([...rivals, flow]) <= seats || !rivals.some((other) => other?.queue === flow.queue);
   }
 
   #freeIdleSeats(): void {
     const cutoffMs = this.#getIdleMs() - MAX_SEAT_IDLE_MS;
-    for (const seat of this.#seats) if (seat.idleAtStartMs <= cutoffMs) this.#seats.delete(seat);
+    for (const seated of this.#seated) if (seated.idleAtStartMs <= cutoffMs) this.#seated.delete(seated);
   }
+}
+
+function countSeats(flows: readonly (Flow | null)[]): number {
+  const groups = Map.groupBy(flows, (flow, index) => flow?.pod ?? index);
+  return [...groups.values()].reduce((sum, { length }) => sum + Math.ceil(length / REVIEWS_PER_SEAT), 0);
 }

@@ -16,7 +16,7 @@ import {
 import { buildBusyResponse, isLate, isTransientFailure } from './busy.ts';
 import { createDeadline } from './deadline.ts';
 import { mustQueueDeletion, type GuardFilter } from './deletion-queue.ts';
-import { BusyError, type FlowControl, type QueueName } from './flow-control.ts';
+import { BusyError, type Flow, type FlowControl } from './flow-control.ts';
 import {
   formatDryRunNotice,
   allowed,
@@ -75,18 +75,20 @@ function scheduleReview(
   context: PodHandlerContext,
 ): Promise<ReviewResult> {
   const { flowControl } = context;
-  const queue = chooseQueue(request, context);
-  if (queue === null) return flowControl.runAtOnce(() => runReview(request, timing, context));
-  return flowControl.runQueued(queue, timing, (timingWithWait) => runReview(request, timingWithWait, context));
+  const flow = chooseFlow(request, context);
+  if (flow === null) return flowControl.runAtOnce(() => runReview(request, timing, context));
+  return flowControl.runQueued(flow, timing, (timingWithWait) => runReview(request, timingWithWait, context));
 }
 
 /** Returns null for a review that must not wait, such as that of an update, which the restore depends on. */
-function chooseQueue(request: GuardedRequest, { isKnownMember, nowMs }: PodHandlerContext): QueueName | null {
-  const { pod, user } = request;
-  if (getApiOperation(request) === 'Eviction') return isKnownMember(request) ? 'memberEvictions' : 'otherEvictions';
+function chooseFlow(request: GuardedRequest, { isKnownMember, nowMs }: PodHandlerContext): Flow | null {
+  const { namespace, name, pod, user } = request;
+  if (getApiOperation(request) === 'Eviction')
+    return { queue: isKnownMember(request) ? 'memberEvictions' : 'otherEvictions' };
   if (request.operation !== 'delete' || pod === null) return null;
   const deletion = { user, terminating: pod.terminating, breakGlass: getBreakGlass(pod.annotations) };
-  return mustQueueDeletion(deletion, (filter) => isKnownMember(request, filter), nowMs()) ? 'deletions' : null;
+  const mustQueue = mustQueueDeletion(deletion, (filter) => isKnownMember(request, filter), nowMs());
+  return mustQueue ? { queue: 'deletions', pod: `${namespace}/${name}` } : null;
 }
 
 async function runReview(

@@ -62,7 +62,8 @@ async function deleteClaim(scene: Scene = {}) {
   const { api, reader } = createCluster(scene);
   const flowControl = new FlowControl({ hasBacklog: false, waitMs: 0 }, () => 0);
   const timing = { timeoutMs: REVIEW_TIMEOUT_MS, arrivedAtMs: performance.now() };
-  for (let seat = 0; seat < SEATS; seat += 1) void flowControl.runQueued('deletions', timing, () => sleep(busyMs));
+  for (let seat = 0; seat < SEATS; seat += 1)
+    void flowControl.runQueued({ queue: 'deletions' }, timing, () => sleep(busyMs));
   const metrics = new Metrics('test');
   const events: unknown[] = [];
   const { handle } = serveKubernetes({

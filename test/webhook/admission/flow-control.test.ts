@@ -1,6 +1,12 @@
 import { expect, test } from 'vitest';
 import { sleep } from '../../../src/webhook/admission/deadline.ts';
-import { BusyError, FlowControl, SEATS, type QueueName } from '../../../src/webhook/admission/flow-control.ts';
+import {
+  BusyError,
+  FlowControl,
+  REVIEWS_PER_SEAT,
+  SEATS,
+  type QueueName,
+} from '../../../src/webhook/admission/flow-control.ts';
 import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
 
 /** By default, the process has no idle time. */
@@ -11,7 +17,7 @@ function createScene(getIdleMs = () => 0) {
   const started: number[] = [];
   const errors: unknown[] = [];
   let sent = 0;
-  function send(count: number, reviewMs: number, queue: QueueName = 'memberEvictions'): void {
+  function send(count: number, reviewMs: number, queue: QueueName = 'memberEvictions', pod?: string): void {
     for (const end = sent + count; sent < end; sent += 1) {
       const index = sent;
       const review = (): Promise<void> => {
@@ -19,7 +25,8 @@ function createScene(getIdleMs = () => 0) {
         return sleep(reviewMs);
       };
       const timing = { timeoutMs: 10_000, arrivedAtMs: performance.now() };
-      flowControl.runQueued(queue, timing, review).catch((error: unknown) => errors.push(error));
+      const flow = pod === undefined ? { queue } : { queue, pod };
+      flowControl.runQueued(flow, timing, review).catch((error: unknown) => errors.push(error));
     }
   }
   return { clock, connections, flowControl, started, errors, send };
@@ -92,6 +99,29 @@ test('reviews that only wait for a cluster that hangs give up their seats', asyn
   send(3 * SEATS, 2_000);
   await clock.advance(1_000);
   expect([started.length, flowControl.isBusy]).toEqual([3 * SEATS, false]);
+});
+
+test('deletions of the same pod share seats, up to a bound', () => {
+  const { started, send } = createScene();
+  send(2 * SEATS * REVIEWS_PER_SEAT, 1_000, 'deletions', 'default/etcd-0');
+  expect(started).toHaveLength(SEATS * REVIEWS_PER_SEAT);
+});
+
+test('deletions of different pods share no seat', () => {
+  const { started, send } = createScene();
+  for (let index = 0; index < 2 * SEATS; index += 1) send(1, 1_000, 'deletions', `default/etcd-${index}`);
+  expect(started).toHaveLength(SEATS);
+});
+
+test('a deletion that could share a seat does not overtake one that waits', async () => {
+  const { clock, started, send } = createScene();
+  send(1, 2_000, 'deletions', 'default/etcd-0');
+  send(SEATS, 1_000, 'deletions');
+  send(1, 1_000, 'deletions', 'default/etcd-0');
+  await clock.advance(500);
+  expect(started).toHaveLength(SEATS);
+  await clock.advance(1_000);
+  expect(started.slice(SEATS)).toEqual([SEATS, SEATS + 1]);
 });
 
 test('a single deletion starts at once, although evictions occupy all seats and connections wait', () => {

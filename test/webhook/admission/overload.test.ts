@@ -41,7 +41,7 @@ function createBusyReplica(scene: Scene = {}) {
   const reports: unknown[] = [];
   const flowControl = new FlowControl({ hasBacklog: false, waitMs: 0 }, () => 0);
   const timing = { timeoutMs: TIMEOUT_MS, arrivedAtMs: performance.now() };
-  for (let seat = 0; seat < SEATS; seat += 1) void flowControl.runQueued(queue, timing, () => sleep(busyMs));
+  for (let seat = 0; seat < SEATS; seat += 1) void flowControl.runQueued({ queue }, timing, () => sleep(busyMs));
   const handle = createPodReviewHandler({
     guards: { read: (pod) => sleep(readMs).then(() => source.read(pod)) },
     flowControl,
