@@ -6,7 +6,6 @@ import { until } from '../harness/processes/until.ts';
 import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { LATEST_RELEASE } from '../harness/programs/releases.ts';
-import { testNightly } from '../harness/runner/once.ts';
 
 const POLL = { timeout: 45_000, interval: 500 };
 const UPGRADE = 'helm upgrade etcd-guard deploy/chart -n etcd-guard';
@@ -155,7 +154,7 @@ describe('with the recommended installation', { timeout: 180_000 }, () => {
     });
   });
 
-  testNightly("the latest release's CRD stores the conditions, and its program takes the status over", async () => {
+  test("the latest release's CRD stores the conditions, and its program takes the status over", async () => {
     const chart = await upgraded.unpackChart(LATEST_RELEASE);
     await upgraded.paste(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-then-reuse-values`);
     await annotate('pod/etcd-1 etcd-guard.io/break-glass=lost');

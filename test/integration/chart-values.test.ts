@@ -9,7 +9,6 @@ import { findOnly, parseObjects, ROOT } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
 import { readEarlierFile } from '../harness/programs/earlier-program.ts';
 import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
-import { casesNightly } from '../harness/runner/once.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 
@@ -194,7 +193,10 @@ test.each([
   });
 });
 
-test.for([['the latest release', LATEST_RELEASE], ...casesNightly([['0.4.1', RELEASES['0.4.1']] as const])] as const)(
+test.for([
+  ['the latest release', LATEST_RELEASE],
+  ['0.4.1', RELEASES['0.4.1']],
+] as const)(
   'the defaults of %s, which --reuse-values keeps, render the same',
   async ([, revision], { onTestFinished }) => {
     const chart = await createTemporaryDirectory('reused-values');

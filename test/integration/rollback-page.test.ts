@@ -4,37 +4,36 @@ import { parse } from 'yaml';
 import { listCrdFields, readManifest } from '../harness/guard/crd-fields.ts';
 import { readEarlierFile } from '../harness/programs/earlier-program.ts';
 import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
-import { casesNightly } from '../harness/runner/once.ts';
 import { readPage } from '../harness/docs/pages.ts';
 
 const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
-/** What the docs call each released revision. */
-const VERSIONS = {
-  [RELEASES['0.7.2']]: '0.7.2',
-  [RELEASES['0.7.1']]: '0.7.1',
-  [RELEASES['0.7.0']]: '0.7.0',
-  [RELEASES['0.6.0']]: '0.6.0',
-  [RELEASES['0.5.0']]: '0.5.0',
-  [RELEASES['0.4.1']]: '0.4.1',
-  [RELEASES['0.4.0']]: '0.4.0',
-  [RELEASES['0.3.1']]: '0.3.1',
-  [RELEASES['0.3.0']]: '0.3.0',
-  [RELEASES['0.2.0']]: '0.2',
-  [RELEASES['0.1.0+3']]: '0.1',
-  [RELEASES['0.1.0+2']]: 'a 0.1 whose chart has no value `autoProtect`',
+/** The releases that the changelog does not call by their version. */
+const NAMES: Readonly<Record<string, string>> = {
+  '0.2.0': '0.2',
+  '0.1.0+3': '0.1',
+  '0.1.0+2': 'a 0.1 whose chart has no value `autoProtect`',
+  '0.1.0+1': 'a 0.1 without a chart',
 };
+
+const COMMITS = Object.values(RELEASES);
+/** Each release with the commit of the next one, or null for this checkout. */
+const ROLLBACKS = Object.entries(RELEASES).map(([version, older], index) => ({
+  version,
+  older,
+  newer: COMMITS[index + 1] ?? null,
+}));
 
 /** Returns the versions of a paragraph that begins like "Back to 0.7.1 or 0.7.0". */
 function listVersions(paragraph: string): readonly string[] {
   return /^\*\*Back to (.+?)\*\*/.exec(paragraph)?.[1]?.split(/, | or /) ?? [];
 }
 
-/** Returns the paragraph that says what a rollback to this revision loses. */
-function readParagraph(revision: keyof typeof VERSIONS): string {
+/** Returns the paragraph that says what a rollback to this release loses. */
+function readParagraph(name: string): string {
   const paragraphs = readPage('CHANGELOG.md').split('\n\n');
-  const found = paragraphs.find((text) => listVersions(text).includes(VERSIONS[revision]));
-  assert.ok(found, `no paragraph begins with "Back to ${VERSIONS[revision]}"`);
+  const found = paragraphs.find((text) => listVersions(text).includes(name));
+  assert.ok(found, `no paragraph begins with "Back to ${name}"`);
   return found.replaceAll('\n', ' ');
 }
 
@@ -51,28 +50,16 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
   return revision === null ? readManifest(file) : parse(await readEarlierFile(`deploy/webhook/${file}`, revision));
 }
 
-test.each([
-  [LATEST_RELEASE, null],
-  ...casesNightly([
-    [RELEASES['0.7.1'], RELEASES['0.7.2']],
-    [RELEASES['0.7.0'], RELEASES['0.7.1']],
-    [RELEASES['0.6.0'], RELEASES['0.7.0']],
-    [RELEASES['0.5.0'], RELEASES['0.6.0']],
-    [RELEASES['0.4.1'], RELEASES['0.5.0']],
-    [RELEASES['0.4.0'], RELEASES['0.4.1']],
-    [RELEASES['0.3.1'], RELEASES['0.4.0']],
-    [RELEASES['0.3.0'], RELEASES['0.3.1']],
-    [RELEASES['0.2.0'], RELEASES['0.3.0']],
-    [RELEASES['0.1.0+3'], RELEASES['0.2.0']],
-    [RELEASES['0.1.0+2'], RELEASES['0.1.0+3']],
-  ] as const),
-] as const)('the docs name each field that a rollback to %s removes', async (older, newer) => {
-  const lists = await Promise.all(
-    CRDS.map(async (file) => listAddedFields(await readCrd(file, newer), await readCrd(file, older))),
-  );
-  const paragraph = readParagraph(older);
-  expect(lists.flat().filter((field) => !paragraph.includes(`\`${field}\``))).toEqual([]);
-});
+test.each(ROLLBACKS)(
+  'the docs name each field that a rollback to $version removes',
+  async ({ version, older, newer }) => {
+    const lists = await Promise.all(
+      CRDS.map(async (file) => listAddedFields(await readCrd(file, newer), await readCrd(file, older))),
+    );
+    const paragraph = readParagraph(NAMES[version] ?? version);
+    expect(lists.flat().filter((field) => !paragraph.includes(`\`${field}\``))).toEqual([]);
+  },
+);
 
 test('a field that an older CRD lacks is found', async () => {
   const text = await readEarlierFile('deploy/webhook/10-crd.yaml', LATEST_RELEASE);

@@ -21,6 +21,9 @@ export async function buildEarlierProgram(revision: string): Promise<string> {
  * cached and shared, so don't write to it. It keeps all packages, because a release's scripts would install them again.
  */
 export async function buildEarlierCheckout(revision: string): Promise<string> {
+  if (revision !== LATEST_RELEASE && !includesTier('nightly')) {
+    throw new Error(`${revision} is not the latest release, so only the nightly tier may build it: see testNightly`);
+  }
   const commit = await resolveCommit(revision);
   const cached = join(getCache(), `release-${commit}`);
   if (!existsSync(cached)) await build(commit, cached);
@@ -42,9 +45,9 @@ export async function unpackEarlierTree(revision: string, path: string, into: st
   await execa('tar', ['-xf', archive, '-C', into]);
 }
 
-/** Throws if the oldest release that the tier uses is missing, as in a shallow clone. */
+/** Throws if the oldest release is missing, as in a shallow clone. */
 export async function requireHistory(): Promise<void> {
-  await resolveCommit(includesTier('nightly') ? RELEASES['0.1.0+1'] : LATEST_RELEASE);
+  await resolveCommit(RELEASES['0.1.0+1']);
 }
 
 function getCache(): string {
@@ -52,9 +55,6 @@ function getCache(): string {
 }
 
 async function resolveCommit(revision: string): Promise<string> {
-  if (revision !== LATEST_RELEASE && !includesTier('nightly')) {
-    throw new Error(`${revision} is not the latest release, so only the nightly tier may use it: see testNightly`);
-  }
   const { exitCode, stdout, stderr } = await execa(
     'git',
     ['rev-parse', '--verify', '--quiet', '--end-of-options', `${revision}^{commit}`],

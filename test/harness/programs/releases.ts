@@ -28,5 +28,5 @@ export const RELEASES = {
   '0.7.2': 'cd78abe95152e43d8ac8dfbeb932f28ea84ff7a0',
 } as const;
 
-/** Each change is tested against this release. Only the nightly tier may use older releases. */
+/** Each change is tested against this release. Only the nightly tier may build older releases. */
 export const LATEST_RELEASE = RELEASES['0.7.2'];
