@@ -21,6 +21,7 @@ test.each([
   ['e2e', 'test/e2e/claims.test.ts', ['short', 'change', 'nightly']],
   ['e2e', 'test/e2e/crd.test.ts', ['change', 'nightly']],
   ['model', 'test/decision/naive.test.ts', ['change', 'nightly']],
+  ['e2e', 'test/e2e/manual/from-files.test.ts', ['change', 'nightly']],
   ['e2e', 'test/e2e/upgrade.test.ts', ['nightly']],
   ['oldest', 'test/e2e/crd.test.ts', ['nightly']],
 ])('the project %s has %s in the tiers %j', (project, file, tiers) => {

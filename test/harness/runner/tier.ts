@@ -46,21 +46,29 @@ const NIGHTLY_FILES = new Set(
     // They need most of a CPU, and the unit tests of test/webhook and test/serve cover flow control.
     'e2e/busy-deletions',
     'e2e/overload',
-    // It follows two pages for rare setups, and runs none of etcd-guard's code.
-    'e2e/without-replicas',
     // It takes a minute, and the integration tests of the chart and the manifests cover the selector.
     'e2e/linux-nodes',
     // It takes minutes, and runs no etcd-guard.
     'e2e/chart-after-repair',
     // It varies kubectl's preferences and version, and runs no webhook.
     'e2e/kuberc',
-    // It takes minutes, because it runs the manual's commands on several installations.
+    // They run the manual's commands, and each takes a minute or more.
     'e2e/documented-changes',
+    'e2e/manual/automatic-guard',
+    'e2e/manual/certificates',
+    'e2e/manual/changed-manifests',
+    'e2e/manual/chart-values',
+    'e2e/manual/client-certificate',
+    'e2e/manual/control-plane',
+    'e2e/manual/denials',
+    'e2e/manual/install-with-helm',
+    'e2e/manual/install-with-kubectl',
+    'e2e/manual/kustomize-patches',
+    'e2e/manual/monitoring',
+    'e2e/manual/own-guard',
+    'e2e/manual/releases',
   ].map((name) => `test/${name}.test.ts`),
 );
-
-/** Its files run the manual's commands as printed. They take minutes, so all belong to the nightly tier. */
-const MANUAL_DIRECTORY = 'test/e2e/manual/';
 
 /** True if a run of the chosen tier includes the tests of `tier`. */
 export function includesTier(tier: Tier, chosen = TIER): boolean {
@@ -69,7 +77,6 @@ export function includesTier(tier: Tier, chosen = TIER): boolean {
 
 /** True if a run of the chosen tier includes this file of a vitest project. */
 export function isInTier(project: string, file: string, chosen = TIER): boolean {
-  const isNightly = project === 'oldest' || NIGHTLY_FILES.has(file) || file.startsWith(MANUAL_DIRECTORY);
-  if (isNightly) return includesTier('nightly', chosen);
+  if (project === 'oldest' || NIGHTLY_FILES.has(file)) return includesTier('nightly', chosen);
   return project === 'unit' || MAIN_FILES.includes(file) || includesTier('change', chosen);
 }
