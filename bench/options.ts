@@ -117,8 +117,8 @@ const QUICK: Lengths = {
 export const USAGE = `Usage: npm run bench -- [--quick] [--only PART,...] [--placement WHERE] [--json [FILE]]
        npm run bench -- --from FILE
 
-Measures what etcd-guard costs, and what it saves etcd's clients. All parts together take about
-35 minutes.
+Measures what etcd-guard costs, and what it saves etcd's clients. All parts together take
+35 to 60 minutes.
   --quick              shorter, and so less exact
   --only PART,...      these parts only
   --placement WHERE    apart: load on one CPU, what is compared on another (the default);
