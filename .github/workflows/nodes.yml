@@ -25,8 +25,10 @@ jobs:
             nodes: rollouts audit-mode trial-report
           - name: outages
             nodes: power-loss partition both-replicas-lost restart-all
-          - name: late statuses, TLS and overrides
-            nodes: slow-hook slow-hook-on-pvc tls-for-peers tls-for-clients abandoned-recovery
+          - name: late statuses and TLS
+            nodes: slow-hook slow-hook-on-pvc tls-for-peers tls-for-clients
+          - name: expiring overrides
+            nodes: abandoned-recovery
           - name: replacements
             nodes: replace-leader replace-wiped replace-terminating replace-on-empty-dir replace-on-lost-node
           - name: disturbed replacements
