@@ -13,8 +13,11 @@ const KUBE_SYSTEM = 'system:serviceaccount:kube-system:';
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
 /** A request of the API server waits for half of this. */
 const TIMEOUT_SECONDS = 6;
-/** These wait for a member that hangs, so a replica starts at most 40 a second, however fast the machine is. */
-const QUEUE_LENGTH = 200;
+/**
+ * These wait up to 4 s for a member that hangs, so a replica starts at most 120 a second, however fast the machine is.
+ * That leaves more than 3 s of them in the queue.
+ */
+const QUEUE_LENGTH = 900;
 const WAIT = { timeoutMs: 60_000 };
 
 describe('after a deletion was denied as Busy', () => {
