@@ -17,7 +17,8 @@ process.env['KUBERC'] = 'off';
 /** Random searches, models and fuzzers. */
 const MODEL = [
   'test/decision/{naive,properties,simulation,unread-pods}.test.ts',
-  'test/addons/*/{naive,fuzz,collector}.test.ts',
+  'test/claims/{naive,collector}.test.ts',
+  'test/addons/files/fuzz.test.ts',
   'test/**/*-races.test.ts',
   'test/fuzz/**/*.test.ts',
   'test/model/*.test.ts',

@@ -7,7 +7,7 @@ import type { Streams, Terminal } from './cli/streams.ts';
 import { parseConfig, type Config, type ConfigOf } from './cli/options.ts';
 import { checkNodejsVersion } from './cli/nodejs-version.ts';
 import { stripControlCharacters } from './text/sanitize.ts';
-import { ADD_ONS } from './addons/registry.ts';
+import { ADD_ONS } from './registry.ts';
 import { formatError } from './text/error.ts';
 
 const EXIT_USAGE = 2;

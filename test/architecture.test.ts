@@ -7,7 +7,11 @@ const SRC = resolve(import.meta.dirname, '../src');
 /** The layers of src, from the top down: each imports only from those below it. */
 const LAYERS = [
   'main.ts',
+  'registry.ts',
   'addons',
+  'discovery',
+  'statefulsets',
+  'claims',
   'replace',
   'restore',
   'repair',
@@ -26,6 +30,9 @@ const LAYERS = [
   'text',
 ];
 
+/** The add-ons that the default installation runs. The others are in `addons`. */
+const BUILT_IN = ['claims', 'discovery', 'statefulsets'];
+
 /** In folders that do I/O, upper layers may import only these files: ports, and pure modules. */
 const PORTS_ONLY: Readonly<Record<string, RegExp>> = {
   etcd: /^etcd\/(types|connect)\.ts$/,
@@ -33,9 +40,9 @@ const PORTS_ONLY: Readonly<Record<string, RegExp>> = {
 
 /** Tests of add-ons that stand with those on a real API server, or that race against the core. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
-  'integration/control-plane-manifests.test.ts': 'addons/discovery',
+  'integration/control-plane-manifests.test.ts': 'discovery',
   'e2e/locks.test.ts': 'addons/locks',
-  'kubernetes/guards/ledger-races.test.ts': 'addons/claims',
+  'kubernetes/guards/ledger-races.test.ts': 'claims',
 };
 
 function listFiles(folder: string): readonly string[] {
@@ -63,8 +70,9 @@ function getTopFolder(file: string): string {
   return file.split('/')[0] ?? file;
 }
 
-/** `addons/locks` of a file in it; null for what is no add-on. */
+/** Returns the directory of the file's add-on, such as `claims` or `addons/locks`, or null if it is in none. */
 function addOn(file: string): string | null {
+  if (BUILT_IN.includes(getTopFolder(file))) return getTopFolder(file);
   return /^addons\/[^/]+(?=\/)/.exec(file)?.[0] ?? null;
 }
 
@@ -103,10 +111,10 @@ describe('the layout of src', () => {
   });
 
   test('an add-on is registered in one line, and loaded only when one of its hooks is called', () => {
-    const lines = readFileSync(join(SRC, 'addons/registry.ts'), 'utf8').split('\n');
-    const registered = lines.flatMap((line) => [...new Set(line.match(/(?<==> import\('\.\/)[^/]+/g))]);
-    const folders = readdirSync(join(SRC, 'addons')).filter((name) => name !== 'registry.ts');
-    expect(registered.sort()).toEqual(folders.sort());
+    const lines = readFileSync(join(SRC, 'registry.ts'), 'utf8').split('\n');
+    const registered = lines.flatMap((line) => [...new Set(line.match(/(?<==> import\('\.\/)[^']+/g)?.map(addOn))]);
+    const folders = [...BUILT_IN, ...readdirSync(join(SRC, 'addons')).map((name) => `addons/${name}`)];
+    expect(registered.map(String).sort()).toEqual(folders.sort());
     expect(lines.filter((line) => /^import (?!type)/.test(line))).toEqual([]);
     expect(listImports().filter(({ file, target }) => file === 'main.ts' && addOn(target) !== null)).toEqual([]);
   });
@@ -123,7 +131,7 @@ describe('the layout of src', () => {
   );
 
   test('no test imports add-ons through the registry', () => {
-    const wrong = listImports(import.meta.dirname).filter(({ target }) => target === 'addons/registry.ts');
+    const wrong = listImports(import.meta.dirname).filter(({ target }) => target === 'registry.ts');
     expect(wrong).toEqual([]);
   });
 

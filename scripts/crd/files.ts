@@ -7,7 +7,7 @@ import {
   volumeRecordsSchema,
 } from '../../src/kubernetes/guards/guard-resource-schema.ts';
 import { trialSchema } from '../../src/kubernetes/guards/trial-record.ts';
-import { ADD_ONS } from '../../src/addons/registry.ts';
+import { ADD_ONS } from '../../src/registry.ts';
 import { loadHooks } from '../../src/cli/hooks.ts';
 import type { Checked } from './structure.ts';
 

@@ -1,4 +1,4 @@
-import { ADD_ONS } from '../../src/addons/registry.ts';
+import { ADD_ONS } from '../../src/registry.ts';
 import { loadHooks } from '../../src/cli/hooks.ts';
 import { METRICS, type MetricDescription } from '../../src/telemetry/metric-definitions.ts';
 import { formatDelay } from './delay.ts';

@@ -36,7 +36,7 @@ describe('the check of printed commands', () => {
 });
 
 describe('a command that reaches beyond its etcd cluster, or deletes data, is announced', () => {
-  test.each(listFiles('test/decision/cases/*.txt', 'test/addons/claims/cases.txt'))('in the messages of %s', (file) => {
+  test.each(listFiles('test/decision/cases/*.txt', 'test/claims/cases.txt'))('in the messages of %s', (file) => {
     const outcomes = read(file).match(/(?<=^----\n)(?:.+\n)+/gm) ?? [];
     expect(outcomes).not.toEqual([]);
     expect(outcomes.flatMap(findUnannouncedEffects)).toEqual([]);
@@ -57,14 +57,14 @@ describe('a command that reaches beyond its etcd cluster, or deletes data, is an
     expect(sections.flatMap(findUnannouncedEffects)).toEqual([]);
   });
 
-  test.each(listFiles('test/decision/cases/*.txt', 'test/addons/claims/cases.txt'))('before suspend in %s', (file) => {
+  test.each(listFiles('test/decision/cases/*.txt', 'test/claims/cases.txt'))('before suspend in %s', (file) => {
     const steps = read(file).match(/.+(?=\n {2}.*"suspend":true)/g) ?? [];
     expect(steps.filter((step) => !/keeps etcd running|etcd stops|mean to stop etcd/.test(step))).toEqual([]);
   });
 
   // This also finds the commands of messages that no text case shows. In the source, a notice may follow its command.
   test('in the source file that prints it', () => {
-    const files = listFiles('src/{decision,status,webhook,addons/claims,addons/statefulsets}/**/*.ts');
+    const files = listFiles('src/{decision,status,webhook,claims,statefulsets}/**/*.ts');
     const sources = files.map((file) =>
       read(file)
         .replaceAll(/\/\*.*?\*\/|^\s*\/\/[^\n]*/gms, '')

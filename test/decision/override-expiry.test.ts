@@ -25,7 +25,7 @@ function explainAll(columns: number): readonly string[] {
 const PRINTED = {
   'the source': readLines('{src,scripts}/**/*.{ts,sh}'),
   'the denials for pods': readLines('test/decision/cases/*.txt'),
-  'the denials for PVCs': readLines('test/addons/claims/cases.txt'),
+  'the denials for PVCs': readLines('test/claims/cases.txt'),
   'the admission policies': readLines('deploy/**/*.{yaml,txt}'),
   'explain on a narrow terminal': explainAll(80),
   "the restore's listing": readLines('test/restore/cases/*.txt'),

@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { SETTINGS_BY_DISTRIBUTION } from '../../src/addons/discovery/init/distributions.ts';
-import { buildWebhookInstallPatches } from '../../src/addons/discovery/init/stand-ins.ts';
+import { SETTINGS_BY_DISTRIBUTION } from '../../src/discovery/init/distributions.ts';
+import { buildWebhookInstallPatches } from '../../src/discovery/init/stand-ins.ts';
 import { DEPLOY, findOnly, renderTogether } from '../deploy/manifests.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { parseDeployment, parseNamespace } from '../../src/objects/kinds.ts';

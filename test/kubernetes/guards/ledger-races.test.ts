@@ -22,7 +22,7 @@ import {
 } from '../../fakes/kubernetes-objects.ts';
 import { Interleaving, moves, type Moves } from '../../fakes/interleaving.ts';
 import { eviction } from '../../fakes/requests.ts';
-import { reviewClaim } from '../../addons/claims/reviewing.ts';
+import { reviewClaim } from '../../claims/reviewing.ts';
 import { buildDeletion } from './reviewing.ts';
 import { countCases } from '../../fuzz/random.ts';
 

@@ -1,0 +1,53 @@
+import type { AnyObject } from '../../objects/metadata.ts';
+import type { Pod } from '../../objects/pod.ts';
+import { PROTECT_LABEL, type ReconcileResult } from './findings.ts';
+import type { NamespaceState } from './namespace-state.ts';
+
+/** These namespaces are never protected, so that Kubernetes and etcd-guard can always repair themselves. */
+const SYSTEM_NAMESPACES = new Set(['kube-system', 'etcd-guard']);
+
+/**
+ * The reasons why auto-protect must not create an EtcdGuard for an etcd. If it created one earlier, it deletes that
+ * EtcdGuard and records an Event with the text given here.
+ */
+export const EXCLUSIONS = {
+  OptedOut: `its namespace, StatefulSet, Service or pod template has the label ${PROTECT_LABEL}=disabled`,
+  SystemNamespace: 'its namespace is never protected',
+  HostNetwork: 'its pods are on the host network',
+} as const;
+
+/**
+ * Returns why auto-protect must not create an EtcdGuard for an etcd, or null if it may. `pods` are the etcd's pods or
+ * its pod template, and `object` is its StatefulSet or Service.
+ */
+export function findExclusion(
+  { name, namespace }: NamespaceState,
+  pods: readonly Pod[],
+  object: AnyObject = {},
+): keyof typeof EXCLUSIONS | null {
+  // One pod that opts out must not remove the protection of the others.
+  const arePodsOptedOut = pods.length > 0 && pods.every(isOptedOut);
+  if (arePodsOptedOut || [namespace, object].some(isOptedOut)) return 'OptedOut';
+  if (SYSTEM_NAMESPACES.has(name)) return 'SystemNamespace';
+  return pods.some(({ spec }) => spec?.hostNetwork === true) ? 'HostNetwork' : null;
+}
+
+/** True only if the label is `disabled`. An unknown value such as `true` or `yes` must not turn protection off. */
+export function isOptedOut({ metadata }: AnyObject): boolean {
+  return metadata?.labels?.[PROTECT_LABEL] === 'disabled';
+}
+
+/**
+ * Auto-protect labels a namespace before it creates a guard. So if a guard exists without the label, it was removed.
+ */
+export function isLabelRemoved({ name, namespace, autoGuards }: NamespaceState): boolean {
+  const hasLabel = namespace.metadata.labels?.[PROTECT_LABEL] !== undefined;
+  return !hasLabel && autoGuards.length > 0 && !SYSTEM_NAMESPACES.has(name);
+}
+
+/** Returns `LabelRemoved` if the namespace's label was removed, or has a value that no webhook selects. */
+export function findNamespaceLabelProblem(state: NamespaceState): ReconcileResult | null {
+  const value = state.namespace.metadata.labels?.[PROTECT_LABEL];
+  if (value === undefined) return isLabelRemoved(state) ? { reason: 'LabelRemoved' } : null;
+  return ['auto', 'enabled'].includes(value) ? null : { reason: 'LabelRemoved', why: value || '""' };
+}

@@ -1,0 +1,168 @@
+import type { ApiError } from '../../kubernetes/api/api.ts';
+import type { NamespacedName } from '../../kubernetes/guards/names.ts';
+import { formatNames } from '../../decision/messages/format.ts';
+import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
+import { MESH_LINK } from '../../decision/messages/proxy.ts';
+import { describeChartUpgrade } from '../../text/chart-value.ts';
+import type { NewEvent } from '../../webhook/admission/events.ts';
+import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
+
+/**
+ * The label that turns protection on for a namespace. The value `disabled` excludes a namespace, StatefulSet or
+ * Service.
+ */
+export const PROTECT_LABEL = 'etcd-guard.io/protect';
+
+const formatInitCommand = ({ namespace, name }: NamespacedName): string =>
+  `${formatGuardCommand(`init ${name} -n ${namespace}`)} | kubectl apply -f -`;
+const formatOptOutCommand = ({ kind, namespace, name }: ObjectReference): string =>
+  `kubectl label ${kind.toLowerCase()} ${name} -n ${namespace} ${PROTECT_LABEL}=disabled`;
+
+/** For each reason why an etcd is unprotected, builds the Event's text with the next step. Null means no Event. */
+export const UNPROTECTED_MESSAGES = {
+  OptedOut: null,
+  NotReady: null,
+  NotReached: (etcd) =>
+    `no quorum of its members has answered yet. A NetworkPolicy, or a service mesh or proxy (${MESH_LINK}), may block etcd-guard. See why: kubectl describe etcdguard ${etcd.name} -n ${etcd.namespace}`,
+  NeedsSecrets: (etcd, otherCause) =>
+    `${otherCause === '' ? '' : `${otherCause}. Otherwise, `}connecting to it needs a Secret that etcd-guard may not read. Either ${describeChartUpgrade('autoProtect.secrets=true')}, or run: ${formatInitCommand(etcd)}`,
+  UnknownConnection: (_, why) => why,
+  HostNetwork: (etcd) =>
+    `its pods are on the host network, which auto-protect does not connect to. Protect it with: ${formatInitCommand(etcd)}`,
+  NoStatefulSet: (etcd) =>
+    `its pods are not in a StatefulSet, and don't share an operator's headless Service and an owner. Protect it with: ${formatInitCommand(etcd)}`,
+  SeveralStatefulSets: (etcd) =>
+    `it has members outside of this ${etcd.kind}. If all of them are pods of this namespace, give it one EtcdGuard that selects them all (docs/protect/protect-your-etcd.md). Members elsewhere are not supported: an EtcdGuard would count them as down.`,
+  SeveralClusters: () =>
+    "its pods don't form one cluster: they run separate etcd clusters, each with its own data. Check that --initial-cluster lists all members. Before you replace a pod, check which one has your data.",
+  SharedLabels: (_, others) =>
+    `its pods have the same labels as ${others}. Give its pods a label of their own. Add it to the running pods first, and then to the pod template. Otherwise the rollout may be denied.`,
+  NameTaken: ({ name }) =>
+    `EtcdGuard ${name} selects other pods. Correct its selector, or write an EtcdGuard with another name.`,
+  SystemNamespace: ({ namespace }) => `namespace ${namespace} is never protected. Run it in a namespace of its own.`,
+  LabelRemoved: ({ namespace }, labelValue) =>
+    labelValue === ''
+      ? `the label of its namespace was removed, and could not be put back yet. If a tool keeps removing it, add ${PROTECT_LABEL}: auto to the tool's manifest of the namespace. To opt out, set it to disabled. If a policy denies that, set it yourself: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto`
+      : `its namespace has ${PROTECT_LABEL}=${labelValue}, which is not auto, enabled or disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto --overwrite`,
+  TooManyGuards: (etcd) =>
+    `its namespace has as many EtcdGuards as --auto-protect-limit allows. Raise the limit, or run: ${formatInitCommand(etcd)}`,
+  NamespaceTooLarge: (etcd, why) =>
+    `its namespace is too large for auto-protect (${why}). Protect it with: ${formatInitCommand(etcd)}`,
+  GuardDeleted: (etcd) =>
+    `its EtcdGuard was deleted, and will be recreated after a delay. To opt out: ${formatOptOutCommand(etcd)}`,
+  GuardRefused: ({ namespace }, why) =>
+    `the API server rejected a request, which will be retried (${why}). If that was the namespace's label, set it yourself: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto`,
+} satisfies Record<string, null | ((etcd: ObjectReference, why: string) => string)>;
+
+/** The state of one etcd after a reconcile. */
+export interface ReconcileResult {
+  /**
+   * `Pending` means that the etcd's EtcdGuard has no status yet. `NotReplaced` means that an EtcdGuard written by a
+   * user selects the etcd's pods too, but can't replace the EtcdGuard that auto-protect created. `EtcdDeleted` means
+   * that only the EtcdGuard and its claims are left.
+   */
+  readonly reason:
+    | keyof typeof UNPROTECTED_MESSAGES
+    | 'AutoProtected'
+    | 'NotReplaced'
+    | 'ScaledToZeroOrPaused'
+    | 'EtcdDeleted'
+    | 'Pending';
+  /** Details for the message of the Event. For `LabelRemoved`, the label's value, or absent if there is no label. */
+  readonly why?: string;
+  /** The error of a failed write, or of a list that exceeds its size limit. It is logged, and the reconcile retried. */
+  readonly error?: ApiError;
+  /** True if the guard's status names no leader, which new connection settings might fix. */
+  readonly hasNoLeader?: boolean;
+}
+
+/** What auto-protect found out about one etcd: whether it is protected, and if not, why. */
+export interface Finding extends ReconcileResult {
+  /** The etcd's StatefulSet or Service, or one of its pods if it has neither. For `EtcdDeleted`, its EtcdGuard. */
+  readonly involvedObject: ObjectReference;
+  /** The number of the etcd's pods. */
+  readonly podCount: number;
+}
+
+export function isUnprotected(reason: string): reason is keyof typeof UNPROTECTED_MESSAGES {
+  return Object.hasOwn(UNPROTECTED_MESSAGES, reason);
+}
+
+/** Builds the Event for a finding. Returns null if the finding gets none. */
+export function buildFindingEvent({ involvedObject, reason, why = '', error }: Finding): NewEvent | null {
+  // `GuardRefused` has an `error` only if the API server's failure is transient. Such a failure is only logged.
+  if (reason === 'GuardRefused' && error !== undefined) return null;
+  const event = { involvedObjects: [involvedObject], reason, action: 'Discovered' } as const;
+  if (reason === 'AutoProtected') {
+    const message = `EtcdGuard ${involvedObject.name} protects this etcd. To opt out: ${formatOptOutCommand(involvedObject)}`;
+    return { ...event, type: 'Normal', message };
+  }
+  if (reason === 'EtcdDeleted') {
+    const message = 'Its etcd is deleted. This EtcdGuard stays until the PVCs in its status.volumes are deleted, too.';
+    return { ...event, type: 'Normal', message };
+  }
+  if (reason === 'NotReplaced') {
+    const message = `The auto-made EtcdGuard ${involvedObject.name} stays, and protects this etcd: ${why}`;
+    return { ...event, type: 'Warning', message };
+  }
+  const explanation = isUnprotected(reason) ? UNPROTECTED_MESSAGES[reason]?.(involvedObject, why) : undefined;
+  if (explanation === undefined) return null;
+  return { ...event, type: 'Warning', message: `This etcd is not protected: ${explanation}` };
+}
+
+/** The reasons of the Events whose messages say that an etcd is protected. */
+const PROTECTING_REASONS: ReadonlySet<string> = new Set(['AutoProtected', 'NotReplaced', 'QuorumNotEnforced']);
+
+/** Rewords an Event that claims protection, for audit mode. */
+export function toAuditEvent(event: NewEvent): NewEvent {
+  if (!PROTECTING_REASONS.has(event.reason)) return event;
+  return { ...event, message: `Not enforced in audit mode. When enforcing: ${event.message}` };
+}
+
+/** Builds the Event for a guard whose `policy.quorum` was changed from `Enforce` to `Warn`. */
+export function buildQuorumNotEnforcedEvent(involvedObject: ObjectReference): NewEvent {
+  const message = `EtcdGuard ${involvedObject.name} now has policy.quorum: Warn, since this etcd has shrunk below three members and can spare none: a deletion that stops it is allowed with a warning. Enforce returns once three voters are healthy.`;
+  return {
+    involvedObjects: [involvedObject],
+    type: 'Warning',
+    reason: 'QuorumNotEnforced',
+    action: 'Discovered',
+    message,
+  };
+}
+
+/** Builds the Event for the etcds of a namespace that has got its label back. */
+export function buildLabelRestoredEvent(involvedObjects: readonly ObjectReference[], namespace: string): NewEvent {
+  const message = `The label ${PROTECT_LABEL} was removed from namespace ${namespace}, and has been put back. To opt out: kubectl label namespace ${namespace} ${PROTECT_LABEL}=disabled --overwrite`;
+  return {
+    involvedObjects,
+    type: 'Warning',
+    reason: 'LabelRestored',
+    action: 'Discovered',
+    message,
+  };
+}
+
+/** Builds the Event for a guard that auto-protect has deleted. */
+export function buildGuardRemovedEvent(involvedObject: ObjectReference, cause: string): NewEvent {
+  const message = `The auto-made EtcdGuard ${involvedObject.name} was deleted: ${cause}.`;
+  return {
+    involvedObjects: [involvedObject],
+    type: 'Normal',
+    reason: 'GuardRemoved',
+    action: 'Discovered',
+    message,
+  };
+}
+
+/** Builds the Event for claims that auto-protect has left without deletion protection. */
+export function buildProtectionEndedEvent(involvedObject: ObjectReference, claims: readonly string[], cause: string) {
+  const message = `Deletion protection of ${formatNames(claims)} has ended: ${cause}. A deletion that it denied earlier succeeds when it is retried.`;
+  return {
+    involvedObjects: [involvedObject],
+    type: 'Warning',
+    reason: 'GuardRemoved',
+    action: 'Discovered',
+    message,
+  } satisfies NewEvent;
+}

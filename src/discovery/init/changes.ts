@@ -1,0 +1,60 @@
+// Says what applying init's manifests changes in existing objects, because `kubectl apply` only prints "configured".
+import { isDeepStrictEqual } from 'node:util';
+import type { KubernetesObject } from '../../kubernetes/api/api.ts';
+import { isAutoMade } from '../../kubernetes/guards/auto-made.ts';
+import { policy as policySchema } from '../../kubernetes/guards/schema.ts';
+import { getField, toRecord, type Json } from '../../text/json.ts';
+import { PROTECT_LABEL } from '../auto/findings.ts';
+import { RELEASED_POLICY_FIELDS } from '../auto/guard-object.ts';
+import { getLastApplied } from '../last-applied.ts';
+import type { EtcdNamespace, ExistingGuard } from './read-namespaces.ts';
+
+/** What the fields mean if they are missing, for those that have no default in the CRD. */
+const IMPLIED_POLICY = { exempt: [], shutdown: 'Deny', deletionProtection: false };
+
+/** Returns a note if the namespace has another value of the label than the one in the manifests. */
+export function describeLabelChange({ object, guards }: EtcdNamespace): readonly string[] {
+  // If the namespace can't be read, an auto-made guard shows that auto-protect has labelled it.
+  const isProbablyAuto = object === null && guards.some((guard) => isAutoMade(guard.object.metadata));
+  const label = isProbablyAuto ? 'auto' : object?.metadata.labels?.[PROTECT_LABEL];
+  if (label === undefined || label === 'enabled') return [];
+  return [
+    `warning: applying this changes the namespace's label ${PROTECT_LABEL} from ${label} to enabled. While etcd-guard is down, no pod in the namespace can then be evicted, and etcd's pods can't be deleted, even with break-glass, unless the webhooks fail open (docs/operate/guard-down.md#what-is-denied-while-etcd-guard-is-down)`,
+  ];
+}
+
+/** Returns a note for each policy field of the existing EtcdGuard that has another value once `proposed` is applied. */
+export function describePolicyChanges(existing: ExistingGuard | undefined, proposed: Json): readonly string[] {
+  if (existing === undefined) return [];
+  const before = withDefaults(getPolicy(existing.object));
+  const after = withDefaults({ ...getKeptPolicy(existing.object), ...proposed });
+  return Object.keys(before)
+    .filter((field) => !isDeepStrictEqual(before[field], after[field]))
+    .map(
+      (field) =>
+        `warning: applying this changes policy.${field} of EtcdGuard ${existing.name} from ${formatValue(before[field])} to ${formatValue(after[field])}`,
+    );
+}
+
+/**
+ * Returns the fields that stay if the manifest omits them. kubectl removes the fields that it applied last time, and
+ * auto-protect removes its own when a user takes its guard over.
+ */
+function getKeptPolicy(live: KubernetesObject): Json {
+  const applied = Object.keys(getPolicy(getLastApplied(live)));
+  const removed = new Set([...applied, ...(isAutoMade(live.metadata) ? RELEASED_POLICY_FIELDS : [])]);
+  return Object.fromEntries(Object.entries(getPolicy(live)).filter(([field]) => !removed.has(field)));
+}
+
+function getPolicy(guard: unknown): Json {
+  return toRecord(getField(getField(guard, 'spec'), 'policy'));
+}
+
+function withDefaults(policy: Json): Json {
+  return { ...policySchema.parse({}), ...IMPLIED_POLICY, ...policy };
+}
+
+function formatValue(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.join(', ')}]`;
+  return typeof value === 'string' ? value : JSON.stringify(value);
+}

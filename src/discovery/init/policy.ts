@@ -1,0 +1,63 @@
+import { statefulSetsIn } from '../../kubernetes/api/resources.ts';
+import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
+import type { StatefulSet } from '../../objects/kinds.ts';
+import type { DiscoveredCluster } from '../clusters.ts';
+import { AUTOMATED_CALLERS, isOwnedByOperator } from '../operators.ts';
+import { MIN_FAULT_TOLERANT_SIZE, countInitialMembers } from '../peers.ts';
+import type { OptionalReader } from '../optional-reader.ts';
+import { proposeShutdown } from './shutdown.ts';
+
+/**
+ * Proposes the non-default fields of `spec.policy`, chosen so that no deletion is blocked by mistake, with notes for
+ * the user. `voters` is the count that etcd reported, or 0 if it reported none. The returned `size` is the intended
+ * member count, including absent members.
+ */
+export async function proposePolicy(cluster: DiscoveredCluster, voters: number, reader: OptionalReader) {
+  const { namespace, members } = cluster;
+  const statefulSetNames = members.flatMap(({ owner }) => /^StatefulSet\/(.*)/.exec(owner ?? '')?.[1] ?? []);
+  const statefulSets = (
+    await Promise.all([...new Set(statefulSetNames)].map((name) => reader.get(statefulSetsIn(namespace), name)))
+  ).filter((statefulSet) => statefulSet !== null);
+  const size = getIntendedSize(members, voters, statefulSets);
+  const isSmall = size < MIN_FAULT_TOLERANT_SIZE;
+  // A rolling update of a single-member Deployment briefly runs a second, separate etcd, and etcd-guard can't know
+  // which of the two matters.
+  const maySurge = size === 1 && members.some(({ owner }) => owner?.startsWith('ReplicaSet/'));
+  const shutdown = proposeShutdown(cluster, statefulSets);
+  return {
+    size,
+    spec: {
+      handOff: AUTOMATED_CALLERS,
+      ...(isSmall && { quorum: 'Warn' }),
+      unknown: maySurge ? 'Allow' : 'AllowUntilSeen',
+      ...(shutdown?.isAllowed === true && { shutdown: 'Allow' }),
+    },
+    notes: [...(isSmall ? [describeSmallCluster(size)] : []), ...(shutdown === null ? [] : [shutdown.note])],
+  };
+}
+
+/**
+ * Returns the part of `spec.policy` that keeps an existing guard's deletion protection, with a note for the user. A
+ * guard without the field would not replace an auto-made one that has it, and would lift the protection of a user's.
+ */
+export function keepDeletionProtection(existing: EtcdGuard | undefined) {
+  if (existing?.spec.policy.deletionProtection !== true) return { spec: {}, notes: [] };
+  const note = `EtcdGuard ${existing.name} has deletion protection for its PVCs, and keeps that setting (deletionProtection: true)`;
+  return { spec: { deletionProtection: true }, notes: [note] };
+}
+
+function getIntendedSize(
+  members: DiscoveredCluster['members'],
+  voters: number,
+  statefulSets: readonly StatefulSet[],
+): number {
+  // An operator keeps the member list up to date, while `--initial-cluster` dates from when the member joined.
+  if (voters > 0 && isOwnedByOperator(members[0].object)) return Math.max(members.length, voters);
+  const replicas = statefulSets.reduce((sum, { spec }) => sum + (spec?.replicas ?? 0), 0);
+  return Math.max(members.length, voters, replicas, ...members.map(countInitialMembers));
+}
+
+function describeSmallCluster(size: number): string {
+  const [memberCount, pronoun] = size === 1 ? ['one member', 'it'] : ['two members', 'either'];
+  return `has ${memberCount}, and stops without ${pronoun}: deletions and drains are allowed with a warning (quorum: Warn); otherwise its nodes could never be drained. Run init again once it has three`;
+}

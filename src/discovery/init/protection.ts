@@ -1,0 +1,193 @@
+import { describeHowToProtect } from '../../decision/messages/deletion-protection.ts';
+import { MAY_RUN_ELSEWHERE } from '../../decision/messages/out-of-reach.ts';
+import { PASSWORD_LINK } from '../../decision/messages/rejected-credentials.ts';
+import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
+import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
+import { getClaimNames } from '../../kubernetes/members/claims.ts';
+import { describeCrowdedNode, describeEphemeralData, type NodeCache } from '../../status/placement.ts';
+import type { Json } from '../../text/json.ts';
+import { CLIENT_PORT, findClientUrl, listensOnlyLocally } from '../client-url.ts';
+import type { DiscoveredCluster } from '../clusters.ts';
+import { discoverConnection, formSeveralClusters, type DiscoveredConnection } from '../connection.ts';
+import { mayBeBehindMesh, MESH_ADVICE, wantsUser } from '../diagnosis.ts';
+import type { OptionalReader } from '../optional-reader.ts';
+import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
+import { buildBudget, readDisruptionBudgets } from './budget.ts';
+import { describePolicyChanges } from './changes.ts';
+import { buildGuardObjects } from './guard-objects.ts';
+import { keepDeletionProtection, proposePolicy } from './policy.ts';
+import type { EtcdNamespace } from './read-namespaces.ts';
+import { keepUserSecrets } from './user-secrets.ts';
+
+/** The objects that protect an etcd cluster, with notes for the user. */
+export interface Protection {
+  /**
+   * The manifests to apply. Empty if an EtcdGuard of another name already protects the cluster. Null if the cluster
+   * can't be protected, and then the notes say why.
+   */
+  readonly objects: readonly Json[] | null;
+  readonly notes: readonly string[];
+}
+
+/** The means by which `init` learns more about an etcd than its namespace shows. */
+export interface InitContext {
+  readonly reader: OptionalReader;
+  readonly nodeCache: NodeCache;
+  readonly testConnection: ConnectionTest;
+}
+
+/** Proposes the objects that protect an etcd cluster that runs in pods. The caller adds the labelled Namespace. */
+export async function proposeProtection(
+  cluster: DiscoveredCluster,
+  namespace: EtcdNamespace,
+  { reader, nodeCache, testConnection }: InitContext,
+): Promise<Protection> {
+  const existingGuard = findExistingGuard(cluster, namespace);
+  const skip = (reason: string): Protection => {
+    const note = `EtcdGuard ${existingGuard} already selects its pods: kubectl get etcdguards -n ${namespace.name} shows that EtcdGuard's status`;
+    return { objects: null, notes: existingGuard === undefined ? [reason] : [reason, note] };
+  };
+  const obstacle = findObstacle(cluster, namespace);
+  if (obstacle !== null) return skip(obstacle);
+  if (existingGuard !== undefined && existingGuard !== cluster.name) {
+    const weaknesses = await describePlacement(cluster, cluster.members.length, nodeCache);
+    return {
+      objects: [],
+      notes: [
+        `EtcdGuard ${existingGuard} already selects its pods`,
+        ...describeUnprotectedClaims(cluster, namespace, existingGuard),
+        ...weaknesses,
+      ],
+    };
+  }
+  if (namespace.guards.some(({ name }) => name === cluster.name) && existingGuard === undefined) {
+    return skip(
+      `EtcdGuard ${cluster.name} selects other pods, and replacing it would leave them unprotected: delete it if they need no protection, or write an EtcdGuard with another name (docs/reference/etcdguard.md)`,
+    );
+  }
+  const existing = namespace.guards.find(({ name }) => name === existingGuard);
+  const discovered = await discoverConnection(cluster, namespace.namespaceData, testConnection);
+  const connectionObstacle = findConnectionObstacle(cluster, discovered, existing);
+  if (connectionObstacle !== null) return skip(connectionObstacle);
+  const { connection, testResult } = discovered;
+  const policy = await proposePolicy(cluster, testResult.kind === 'reached' ? testResult.voters : 0, reader);
+  const kept = keepDeletionProtection(existing);
+  const { members, notes: secretNotes } = keepUserSecrets(connection.spec, existing);
+  const proposedPolicy = { ...policy.spec, ...kept.spec };
+  const objects = buildGuardObjects(cluster, members, proposedPolicy);
+  const notes = [
+    ...connection.notes,
+    testResult.message,
+    ...adviseOnFailedTest(cluster, testResult, existing),
+    ...secretNotes,
+    ...warnOfVotersWithoutPod(testResult, policy.size, cluster.members.length),
+    ...policy.notes,
+    ...kept.notes,
+    ...describePolicyChanges(existing, proposedPolicy),
+    ...describeUnprotectedClaims(cluster, namespace, cluster.name),
+    ...(await describePlacement(cluster, policy.size, nodeCache)),
+  ];
+  const budgets = await readDisruptionBudgets(reader, namespace.name);
+  const budget = budgets && buildBudget(cluster, policy.size, budgets);
+  if (budget === null) return { objects, notes };
+  return { objects: [budget, ...objects], notes: [...notes, BUDGET_NOTE] };
+}
+
+/** Returns why the connection rules out an EtcdGuard, or null. A missing password does not, since it can be added. */
+function findConnectionObstacle(
+  { members }: DiscoveredCluster,
+  { obstacle, testResult }: DiscoveredConnection,
+  existing: EtcdGuard | undefined,
+): string | null {
+  if (!wantsUser(testResult) || formSeveralClusters(members, testResult)) return obstacle;
+  const auth = existing?.spec.members.auth;
+  // The manifests keep an existing password only if it is given by `secretName`.
+  const wouldDropPassword = auth !== undefined && auth.secretName === undefined;
+  return wouldDropPassword ? obstacle : null;
+}
+
+/** Returns a note if the proposed EtcdGuard needs a further step before it reaches etcd. */
+function adviseOnFailedTest(
+  { members }: DiscoveredCluster,
+  testResult: ConnectionTestResult,
+  existing: EtcdGuard | undefined,
+): readonly string[] {
+  if (mayBeBehindMesh(members, testResult)) return [MESH_ADVICE];
+  if (!wantsUser(testResult) || existing?.spec.members.auth !== undefined) return [];
+  return [
+    `warning: etcd-guard can't protect this etcd without a password, and its pods show none. After you apply this, add the password (${PASSWORD_LINK})`,
+  ];
+}
+
+/** Returns a note if the members have PVCs, and the EtcdGuard of this name will have no deletion protection. */
+function describeUnprotectedClaims(
+  { namespace, members }: DiscoveredCluster,
+  { guards }: EtcdNamespace,
+  name: string,
+): readonly string[] {
+  const existing = guards.find((guard) => guard.name === name);
+  const claims = members.flatMap((member) => getClaimNames(member.pod, findClientUrl(member)?.port ?? CLIENT_PORT));
+  if (claims.length === 0 || existing?.spec.policy.deletionProtection === true) return [];
+  const when = existing === undefined ? ' after you apply this' : '';
+  return [
+    `deletion protection is off for its PVCs. To turn it on${when}: ${describeHowToProtect({ namespace, name, managedBy: null })}`,
+  ];
+}
+
+/** Returns a warning if etcd has more voters than pods. Without an answer from etcd, `size` stands for its voters. */
+function warnOfVotersWithoutPod(result: ConnectionTestResult, size: number, podCount: number): readonly string[] {
+  const lacksPods =
+    result.kind === 'reached' ? result.voters > podCount : (result.hasVotersWithoutPod ?? size > podCount);
+  return lacksPods ? [`warning: ${MAY_RUN_ELSEWHERE}. If they do, don't apply this: it may block each drain`] : [];
+}
+
+/** Returns a note for each weakness that the EtcdGuard will report about the pods' volumes and nodes. */
+async function describePlacement(
+  { members }: DiscoveredCluster,
+  size: number,
+  nodeCache: NodeCache,
+): Promise<readonly string[]> {
+  const pods = members.map((member) => ({
+    pod: { ...member.pod, object: member.object },
+    port: findClientUrl(member)?.port ?? CLIENT_PORT,
+  }));
+  const placement = { pods, nodes: await nodeCache.read(members.map(({ pod }) => pod)) };
+  return [describeEphemeralData(placement, size), describeCrowdedNode(placement, size)].filter((note) => note !== null);
+}
+
+const BUDGET_NOTE = 'gets a PodDisruptionBudget, which keeps its quorum in drains while etcd-guard does not answer';
+
+/** Returns why no EtcdGuard can protect the cluster, or null if one can. */
+function findObstacle({ members, selector }: DiscoveredCluster, namespace: EtcdNamespace): string | null {
+  if (members.some(({ pod }) => pod.mirror)) {
+    return 'static pods, which the kubelet runs from files on their nodes: deleting one stops nothing, so there is nothing to deny';
+  }
+  if (namespace.name === 'kube-system') return describeExcludedNamespace(namespace);
+  if (namespace.name === 'etcd-guard') {
+    return 'etcd-guard is never asked about the pods of its own namespace: run this etcd in another namespace';
+  }
+  if (members.every(listensOnlyLocally)) {
+    return "it listens only on loopback or a Unix socket, so etcd-guard can't reach it from outside its pod";
+  }
+  return selector === null
+    ? 'other pods of the namespace have the same labels: give its pods a label of their own, so that an EtcdGuard can select them. Add it to the running pods first, and then to the pod template'
+    : null;
+}
+
+function describeExcludedNamespace({ name, object }: EtcdNamespace): string {
+  const isLabelled = object?.metadata.labels?.['etcd-guard.io/protect'] !== undefined;
+  const undo = isLabelled
+    ? `; the namespace has the label now, so remove it: kubectl label namespace ${name} etcd-guard.io/protect-`
+    : '';
+  return `${name} must not be protected: while etcd-guard does not answer, its pods could not be evicted or even deleted, and the cluster could not repair itself. Run this etcd in a namespace of its own${undo}`;
+}
+
+/**
+ * Returns the name of an existing EtcdGuard that selects any of the pods. Prefers a guard that is not named after the
+ * cluster, because the proposed guard would be added next to it instead of replacing it. Pods that two guards select
+ * can't be deleted.
+ */
+function findExistingGuard({ name, members }: DiscoveredCluster, { guards }: EtcdNamespace): string | undefined {
+  const selecting = guards.filter(({ spec }) => members.some(({ pod }) => matchesLabels(spec.selector, pod.labels)));
+  return (selecting.find((guard) => guard.name !== name) ?? selecting[0])?.name;
+}
