@@ -28,7 +28,8 @@ export const RELEASES = {
   '0.7.2': 'cd78abe95152e43d8ac8dfbeb932f28ea84ff7a0',
   /** The first with `replace`. */
   '0.8.0': '2c51f7029f78093d9925a1b9a6a46e30197deba1',
+  '0.9.0': '47768adeeb6c6b5e270bdd47784ef93bc973b5f5',
 } as const;
 
 /** Each change is tested against this release. Only the nightly tier may build older releases. */
-export const LATEST_RELEASE = RELEASES['0.8.0'];
+export const LATEST_RELEASE = RELEASES['0.9.0'];
