@@ -109,7 +109,7 @@ export function hasController({ owner }: PodSnapshot): boolean {
   return owner !== null && owner.kind !== 'Service';
 }
 
-function findController({ ownerReferences = [] }: Metadata): PodSnapshot['owner'] {
+export function findController({ ownerReferences = [] }: Metadata): PodSnapshot['owner'] {
   const owner = ownerReferences.find(({ controller }) => controller);
   if (owner === undefined) return null;
   const { apiVersion, kind, name, uid } = owner;

@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Pod } from '../objects/pod.ts';
-import { type PodSnapshot, isFinished } from '../pods/pod.ts';
+import { type PodSnapshot, findController, isFinished } from '../pods/pod.ts';
 import type { LabelSelector } from '../kubernetes/guards/label-selector.ts';
 import type { ApiError, KubernetesApi, ListOptions, Resource, Stored } from '../kubernetes/api/api.ts';
 import { Informer } from '../kubernetes/api/informer.ts';
+import { isJobPod } from '../kubernetes/members/pod-facts.ts';
 import type { ProtectedNamespaces } from './protected-namespaces.ts';
 import { maySelect } from '../kubernetes/guards/watched-guard.ts';
 import type { WatchedGuards } from './watched-guards.ts';
@@ -12,6 +13,7 @@ import { podsIn } from '../kubernetes/api/resources.ts';
 export interface CachedPod extends Pick<PodSnapshot, 'namespace' | 'labels' | 'uid'> {
   /** True if the pod is neither terminating nor finished. */
   readonly isActive: boolean;
+  readonly isOfJob: boolean;
 }
 
 interface PodEvents {
@@ -106,15 +108,15 @@ export class PodWatches {
 function toCachedPod({ metadata, status }: Stored<Pod>): CachedPod {
   const { uid, namespace = '', labels = {}, deletionTimestamp } = metadata;
   const isActive = deletionTimestamp === undefined && !isFinished({ phase: status?.phase });
-  return { uid, namespace, labels, isActive };
+  return { uid, namespace, labels, isActive, isOfJob: isJobPod({ owner: findController(metadata) }) };
 }
 
 /** Strips a pod down to the fields needed here, to save memory during a paginated list. */
 function trimPod({ metadata, status }: Stored<Pod>): Stored<Pod> {
-  const { name, namespace = '', uid, resourceVersion, labels = {}, deletionTimestamp } = metadata;
+  const { name, namespace = '', uid, resourceVersion, labels = {}, ownerReferences = [], deletionTimestamp } = metadata;
   const terminating = deletionTimestamp !== undefined && { deletionTimestamp };
   return {
-    metadata: { name, namespace, uid, resourceVersion, labels, ...terminating },
+    metadata: { name, namespace, uid, resourceVersion, labels, ownerReferences, ...terminating },
     status: status?.phase === undefined ? {} : { phase: status.phase },
   };
 }
@@ -132,9 +134,9 @@ export function countUnguardedPods(
 ): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   if (!guards.hasSynced) return counts;
-  for (const { namespace, labels, isActive } of pods.etcdLabelledPods.values()) {
+  for (const { namespace, labels, isActive, isOfJob } of pods.etcdLabelledPods.values()) {
     const isGuarded = guards.listInNamespace(namespace).some((guard) => maySelect(guard, labels));
-    if (!isActive || isGuarded || !namespaces.isProtected(namespace)) continue;
+    if (!isActive || isOfJob || isGuarded || !namespaces.isProtected(namespace)) continue;
     counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
   }
   return counts;

@@ -168,7 +168,7 @@ export const METRICS = {
     name: 'etcdguard_unguarded_pods',
     type: 'gauge',
     summary:
-      'Running pods with label app or app.kubernetes.io/name "etcd" that no EtcdGuard selects (in protected namespaces only), plus selected pods that show no sign of etcd. Series with a reason label are a separate count: the etcd pods, in any namespace, that auto-protect does not protect.',
+      'Running pods with label app or app.kubernetes.io/name "etcd" that no EtcdGuard selects (in protected namespaces only), plus selected pods that show no sign of etcd. Pods of Jobs are not counted. Series with a reason label are a separate count: the etcd pods, in any namespace, that auto-protect does not protect.',
     absent: 'Absent for namespaces without such pods, and with EtcdGuards from files.',
     labels: {
       namespace: 'namespaces that have such pods',

@@ -67,6 +67,20 @@ test('counts each running pod with either etcd label once, in a protected namesp
   expect(await readCounts()).toEqual({ default: 3 });
 });
 
+test.each([
+  ['batch/v1', 'Job', {}],
+  ['apps/v1', 'ReplicaSet', { default: 2 }],
+  ['apps/v1', 'StatefulSet', { default: 2 }],
+])('counts running and pending pods of a %s %s as %j', async (apiVersion, kind, counts) => {
+  const ownerReferences = [{ apiVersion, kind, name: 'owner', uid: 'owner-uid', controller: true }];
+  for (const phase of ['Running', 'Pending']) {
+    const pod = podObject(phase.toLowerCase(), { status: { phase } });
+    api.put({ ...pod, metadata: { ...pod.metadata, ownerReferences } });
+  }
+  start();
+  expect(await readCounts()).toEqual(counts);
+});
+
 test('ignores pods in a namespace that is not protected, is being deleted or does not exist', async () => {
   api.put(podObject('etcd-0'));
   start();

@@ -47,6 +47,6 @@ export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): Tar
 }
 
 /** True if a Job owns the pod. Backup and defragmentation Jobs carry etcd's labels but are not members. */
-export function isJobPod({ owner }: PodSnapshot): boolean {
+export function isJobPod({ owner }: Pick<PodSnapshot, 'owner'>): boolean {
   return owner?.kind === 'Job';
 }
