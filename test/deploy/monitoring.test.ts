@@ -20,6 +20,9 @@ const names = alerts.map(({ alert }) => alert);
 /** Labels that every scraped series gets. */
 const TARGET = ['job', 'instance'];
 
+/** Tells Kubernetes clusters apart where one ruler evaluates the rules for several. */
+const CLUSTER = 'cluster';
+
 type Labels = MetricDescription['labels'];
 
 /** The known metrics by sample name: etcd-guard's, those that Prometheus adds, and one of the API server. */
@@ -48,7 +51,7 @@ async function listDefaultMetrics(): Promise<readonly string[]> {
 function findFaults(expression: string): readonly string[] {
   const { selectors, groupings } = parseExpression(expression);
   const labels = selectors.flatMap(({ metric }) => Object.keys(known.get(metric) ?? {}));
-  const there = new Set([...TARGET, ...labels]);
+  const there = new Set([...TARGET, CLUSTER, ...labels]);
   return [
     ...selectors.flatMap(findFaultsOfSelector),
     ...groupings.filter((one) => !there.has(one)).map((one) => `no label ${one}`),
@@ -75,9 +78,15 @@ describe('the check of PromQL expressions', () => {
     ['etcdguard_denials', ['no metric etcdguard_denials']],
     ['etcdguard_ready{guard="a"}', ['etcdguard_ready has no guard']],
     ['etcdguard_denials_total{reason="Spared"}', ['etcdguard_denials_total has no reason Spared']],
-    ['sum by (cluster) (etcdguard_ready)', ['no label cluster']],
+    ['sum by (cluster) (etcdguard_ready)', []],
+    ['sum by (guard) (etcdguard_ready)', ['no label guard']],
   ])('%s: %j', (expression, faults) => {
     expect(findFaults(expression)).toEqual(faults);
+  });
+
+  test('finds the labels of each aggregation and join', () => {
+    const { keys } = parseExpression('sum(max by (a, b) (up)) and on (c) min(up) by (d)');
+    expect(keys).toEqual([[], ['a', 'b'], ['c'], ['d']]);
   });
 
   test('rejects text that is not PromQL', () => {
@@ -102,6 +111,10 @@ test.each([
 describe.each(alerts)('$alert', ({ alert, expr, annotations }) => {
   test('uses only metrics and labels that exist', () => {
     expect(findFaults(expr)).toEqual([]);
+  });
+
+  test('keeps Kubernetes clusters apart in each aggregation and join', () => {
+    expect(parseExpression(expr).keys.filter((labels) => !labels.includes(CLUSTER))).toEqual([]);
   });
 
   test('uses only its own labels in its annotations', () => {

@@ -24,7 +24,7 @@ import { findFreePort } from '../harness/network/loopback.ts';
 import { describeNightly } from '../harness/runner/once.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { startPrometheus, type Prometheus } from '../harness/programs/prometheus.ts';
-import { checkConfig, checkRules, testRules } from '../harness/programs/promtool.ts';
+import { checkConfig, checkRules, testRules, type PromtoolVerdict } from '../harness/programs/promtool.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
 
@@ -37,19 +37,82 @@ const GROUPS = z.object({ groups: z.array(z.looseObject({ rules: z.array(z.loose
 
 const shipped = await readAlerts(join(ROOT, RULES));
 
+const RULE_TEST = z.looseObject({
+  tests: z.array(
+    z.object({
+      name: z.string(),
+      interval: z.string(),
+      input_series: z.array(z.looseObject({ series: z.string() })),
+      alert_rule_test: z.array(
+        z.looseObject({ exp_alerts: z.array(z.looseObject({ exp_labels: z.looseObject({}) })) }),
+      ),
+    }),
+  ),
+});
+
+type RuleCase = z.infer<typeof RULE_TEST>['tests'][number];
+
+/** Runs `promtool test rules` on the text of a rule test. */
+async function runRuleTest(text: string): Promise<PromtoolVerdict> {
+  // promtool evaluates each rule at each step, also those that the file doesn't ask about.
+  const { groups } = GROUPS.parse(parse(readFileSync(join(ROOT, RULES), 'utf8')));
+  for (const group of groups) group.rules = group.rules.filter(({ alert }) => text.includes(alert));
+  const directory = await createTemporaryDirectory('rules');
+  await writeFile(join(directory.path, 'rules.yml'), stringify({ groups }));
+  await writeFile(join(directory.path, 'test.yaml'), text.replace(`../../../${RULES}`, 'rules.yml'));
+  const verdict = await testRules(join(directory.path, 'test.yaml'));
+  await directory.remove();
+  return verdict;
+}
+
+function fires({ alert_rule_test: checks }: RuleCase): boolean {
+  return checks.some(({ exp_alerts: alerts }) => alerts.length > 0);
+}
+
+function listSeriesIn(cluster: string, { input_series: inputs }: RuleCase): RuleCase['input_series'] {
+  return inputs.map((input) => ({ ...input, series: input.series.replace('{', `{cluster="${cluster}",`) }));
+}
+
+/** Puts the series of each case into a Kubernetes cluster of its own, and expects only the alerts of `faulty`. */
+function combineClusters(faulty: RuleCase, healthy: RuleCase): RuleCase {
+  return {
+    name: `${faulty.name} In the other cluster: ${healthy.name}`,
+    interval: faulty.interval,
+    input_series: [...listSeriesIn('faulty', faulty), ...listSeriesIn('healthy', healthy)],
+    alert_rule_test: faulty.alert_rule_test.map((check) => ({
+      ...check,
+      exp_alerts: check.exp_alerts.map((alert) => ({
+        ...alert,
+        exp_labels: { ...alert.exp_labels, cluster: 'faulty' },
+      })),
+    })),
+  };
+}
+
 describe('the alerts, checked by promtool', () => {
   test.each(readdirSync(RULE_TESTS))('fire, resolve and stay quiet as %s says', async (file) => {
-    const text = readFileSync(join(RULE_TESTS, file), 'utf8');
-    // promtool evaluates each rule at each step, also those that the file doesn't ask about.
-    const { groups } = GROUPS.parse(parse(readFileSync(join(ROOT, RULES), 'utf8')));
-    for (const group of groups) group.rules = group.rules.filter(({ alert }) => text.includes(alert));
-    const directory = await createTemporaryDirectory('rules');
-    await writeFile(join(directory.path, 'rules.yml'), stringify({ groups }));
-    await writeFile(join(directory.path, file), text.replace(`../../../${RULES}`, 'rules.yml'));
-    const { ok, output } = await testRules(join(directory.path, file));
-    await directory.remove();
-    expect({ ok, output }).toMatchObject({ ok: true });
+    const { ok, output } = await runRuleTest(readFileSync(join(RULE_TESTS, file), 'utf8'));
+    expect(ok, `promtool says: ${output}`).toBe(true);
   });
+
+  // EtcdGuardDown uses absent(), which can't name a cluster that has no series.
+  test.each(readdirSync(RULE_TESTS).filter((file) => file !== 'EtcdGuardDown.yaml'))(
+    'fire as %s says for one Kubernetes cluster, while another with the same names has a near miss',
+    async (file) => {
+      const ruleTest = RULE_TEST.parse(parse(readFileSync(join(RULE_TESTS, file), 'utf8')));
+      const nearMisses = ruleTest.tests.filter((one) => !fires(one));
+      const tests = ruleTest.tests
+        .filter(fires)
+        .flatMap((faulty) =>
+          nearMisses
+            .filter(({ interval }) => interval === faulty.interval)
+            .map((healthy) => combineClusters(faulty, healthy)),
+        );
+      expect(tests).not.toHaveLength(0);
+      const { ok, output } = await runRuleTest(stringify({ ...ruleTest, tests }, { aliasDuplicateObjects: false }));
+      expect(ok, `promtool says: ${output}`).toBe(true);
+    },
+  );
 
   test('link to their runbooks after the command from the docs is run', async () => {
     const line = readBlock('docs/operate/metrics.md:runbook-urls');

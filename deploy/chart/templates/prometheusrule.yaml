@@ -40,7 +40,7 @@ spec:
             description: Deletions are still checked, but the status of EtcdGuards is stale. The etcdguard_cluster metrics are missing, so alerts about lost leaders and missing members can't fire.
             runbook: docs/runbooks/EtcdGuardStatusNotKept.md
             summary: No replica of etcd-guard monitors the etcd clusters.
-          expr: max(etcdguard_keeps_status) == 0
+          expr: max by (cluster) (etcdguard_keeps_status) == 0
           for: 5m
           labels:
             severity: warning
@@ -50,11 +50,12 @@ spec:
             runbook: docs/runbooks/EtcdGuardNoLeader.md
             summary: etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} has no leader that a quorum confirms.
           expr: |-
-            max by (namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 0
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
+            max by (cluster, namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 0
+            
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           for: 1m
           labels:
             severity: critical
@@ -64,12 +65,12 @@ spec:
             runbook: docs/runbooks/EtcdGuardVolumesOfAnotherCluster.md
             summary: The pods of etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} have the data of different clusters.
           expr: |-
-            max by (namespace, guard) (last_over_time(etcdguard_volumes_of_another_cluster[3m])) == 1
+            max by (cluster, namespace, guard) (last_over_time(etcdguard_volumes_of_another_cluster[3m])) == 1
             
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           for: 1m
           labels:
             severity: critical
@@ -78,7 +79,7 @@ spec:
             description: etcd rejects writes, although its members may look healthy. The alarm stays until you disarm it, even after its member is replaced.
             runbook: docs/runbooks/EtcdGuardAlarmRaised.md
             summary: etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} has a {{ "{{" }} $labels.alarm }} alarm.
-          expr: max by (namespace, guard, alarm) (last_over_time(etcdguard_cluster_alarm[3m])) == 1
+          expr: max by (cluster, namespace, guard, alarm) (last_over_time(etcdguard_cluster_alarm[3m])) == 1
           for: 1m
           labels:
             severity: critical
@@ -88,13 +89,13 @@ spec:
             runbook: docs/runbooks/EtcdGuardNoDisruptionAllowed.md
             summary: etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} can't tolerate the loss of another member.
           expr: |-
-            max by (namespace, guard) (last_over_time(etcdguard_cluster_disruptions_allowed[3m])) == 0
+            max by (cluster, namespace, guard) (last_over_time(etcdguard_cluster_disruptions_allowed[3m])) == 0
             
-              and on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 1
-              and on (namespace, guard)
-                sum by (namespace, guard) (
-                  max by (namespace, guard, health) (last_over_time(etcdguard_cluster_voters[3m]))
+              and on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 1
+              and on (cluster, namespace, guard)
+                sum by (cluster, namespace, guard) (
+                  max by (cluster, namespace, guard, health) (last_over_time(etcdguard_cluster_voters[3m]))
                 ) > 2
           for: 30m
           labels:
@@ -104,7 +105,7 @@ spec:
             description: For 30 minutes the learner has been behind the leader or unreachable, so it can't be promoted. The cluster has one voter fewer than planned.
             runbook: docs/runbooks/EtcdGuardLearnerNotInSync.md
             summary: Learner {{ "{{" }} $labels.member }} of etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} is not catching up.
-          expr: max by (namespace, guard, member) (last_over_time(etcdguard_cluster_learner_in_sync[3m])) == 0
+          expr: max by (cluster, namespace, guard, member) (last_over_time(etcdguard_cluster_learner_in_sync[3m])) == 0
           for: 30m
           labels:
             severity: warning
@@ -115,7 +116,7 @@ spec:
             summary: A pod of etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} can't be deleted, although etcd-guard allows it.
           expr: |-
             sum_over_time(
-              (max by (namespace, guard) (etcdguard_reservations) > bool 0)[20m:1m]
+              (max by (cluster, namespace, guard) (etcdguard_reservations) > bool 0)[20m:1m]
             ) >= 15
           labels:
             severity: warning
@@ -124,7 +125,7 @@ spec:
             description: The PersistentVolumeClaims that hold their data are being deleted. The members keep working until their pods are replaced. Save a snapshot now, then replace the members one at a time.
             runbook: docs/runbooks/EtcdGuardClaimTerminating.md
             summary: '{{ "{{" }} $value }} pods of etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} will lose their data when they are deleted.'
-          expr: max by (namespace, guard) (last_over_time(etcdguard_members_losing_data[3m])) > 0
+          expr: max by (cluster, namespace, guard) (last_over_time(etcdguard_members_losing_data[3m])) > 0
           for: 5m
           labels:
             severity: critical
@@ -134,9 +135,9 @@ spec:
             runbook: docs/runbooks/EtcdGuardSuspended.md
             summary: etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} has {{ "{{" }} $value }} pods, and is not protected.
           expr: |-
-            max by (namespace, guard) (last_over_time(etcdguard_guarded_pods[3m])) > 0
-              and on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+            max by (cluster, namespace, guard) (last_over_time(etcdguard_guarded_pods[3m])) > 0
+              and on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
           for: 1h
           labels:
             severity: warning
@@ -146,9 +147,9 @@ spec:
             runbook: docs/runbooks/EtcdGuardWebhookNotCalled.md
             summary: etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} has {{ "{{" }} $value }} pods, and their deletion is not checked.
           expr: |-
-            max by (namespace, guard) (max_over_time(etcdguard_guarded_pods[3m])) > 0
+            max by (cluster, namespace, guard) (max_over_time(etcdguard_guarded_pods[3m])) > 0
             
-              and on (namespace, guard)
+              and on (cluster, namespace, guard)
                 last_over_time(etcdguard_condition_not_true{reason=~"WebhookNotRegistered|NamespaceNotLabelled"}[3m])
           for: 1h
           labels:
@@ -159,7 +160,7 @@ spec:
             runbook: docs/runbooks/EtcdGuardRepairUnfinished.md
             summary: 'A repair of etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} is unfinished: {{ "{{" }} $labels.reason }}.'
           expr: |-
-            max by (namespace, guard, reason) (
+            max by (cluster, namespace, guard, reason) (
             
               last_over_time(etcdguard_condition_not_true{reason=~"RestoreUnfinished|ReplacementUnfinished"}[3m])
             )
@@ -172,13 +173,14 @@ spec:
             runbook: docs/runbooks/EtcdGuardNotInForce.md
             summary: etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} has {{ "{{" }} $value }} pods, and is not protected yet.
           expr: |-
-            max by (namespace, guard) (last_over_time(etcdguard_guarded_pods[3m])) > 0
-              and on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_in_force[3m])) == 0
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
+            max by (cluster, namespace, guard) (last_over_time(etcdguard_guarded_pods[3m])) > 0
+            
+              and on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_in_force[3m])) == 0
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           for: 10m
           labels:
             severity: warning
@@ -188,12 +190,12 @@ spec:
             runbook: docs/runbooks/EtcdGuardUnguardedPods.md
             summary: '{{ "{{" }} $value }} pods in namespace {{ "{{" }} $labels.namespace }} look like etcd, and no EtcdGuard selects them.'
           expr: |-
-            max by (namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m])) > 0
+            max by (cluster, namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m])) > 0
             
               unless
-                max by (namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m]))
-                  <= sum by (namespace) (
-                    max by (namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!=""}[3m]))
+                max by (cluster, namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m]))
+                  <= sum by (cluster, namespace) (
+                    max by (cluster, namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!=""}[3m]))
                   )
           for: 15m
           labels:
@@ -204,10 +206,10 @@ spec:
             runbook: docs/runbooks/EtcdGuardAutoProtectIncomplete.md
             summary: 'Auto-protect leaves {{ "{{" }} $value }} etcd pods unprotected: {{ "{{" }} $labels.reason }}.'
           expr: |-
-            sum by (reason) (
+            sum by (cluster, reason) (
             
-              max by (namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!="", reason!="OptedOut"}[3m]))
-                and on (namespace, reason) last_over_time(etcdguard_unguarded_pods[3m] offset 10m)
+              max by (cluster, namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!="", reason!="OptedOut"}[3m]))
+                and on (cluster, namespace, reason) last_over_time(etcdguard_unguarded_pods[3m] offset 10m)
             ) > 0
           for: 5m
           labels:
@@ -217,7 +219,7 @@ spec:
             description: etcd-guard has denied {{ "{{" }} printf "%.0f" $value }} requests a minute for 10 minutes. A drain, an autoscaler or a controller keeps retrying. The denied requests do not affect etcd.
             runbook: docs/runbooks/EtcdGuardDenialsStorm.md
             summary: Deletions of pods of etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} are denied repeatedly.
-          expr: 60 * sum by (namespace, guard) (rate(etcdguard_denials_total[5m])) > 6
+          expr: 60 * sum by (cluster, namespace, guard) (rate(etcdguard_denials_total[5m])) > 6
           for: 10m
           labels:
             severity: warning
@@ -227,13 +229,13 @@ spec:
             runbook: docs/runbooks/EtcdGuardUnverifiable.md
             summary: etcd-guard could not determine the state of etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }}.
           expr: |-
-            sum by (namespace, guard) (
+            sum by (cluster, namespace, guard) (
             
               increase(etcdguard_admission_requests_total{reason="Unverifiable", dry_run="false"}[15m])
             ) > 4
             
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           labels:
             severity: warning
         - alert: EtcdGuardBreakGlassUsed
@@ -242,16 +244,16 @@ spec:
             runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
             summary: A pod or PVC of etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} was deleted without a check, by break-glass.
           expr: |-
-            sum by (namespace, guard) (increase(etcdguard_break_glass_total[15m])) > 0
+            sum by (cluster, namespace, guard) (increase(etcdguard_break_glass_total[15m])) > 0
             
               or
-            sum by (namespace, guard) (increase(etcdguard_claim_reviews_total{reason="BreakGlass"}[15m])) > 0
+            sum by (cluster, namespace, guard) (increase(etcdguard_claim_reviews_total{reason="BreakGlass"}[15m])) > 0
             
               or
-            sum by (namespace, guard) (
+            sum by (cluster, namespace, guard) (
             
               (etcdguard_break_glass_total or etcdguard_claim_reviews_total{reason="BreakGlass"})
-                and on (job, instance) (process_start_time_seconds > time() - 900)
+                and on (cluster, job, instance) (process_start_time_seconds > time() - 900)
             ) > 0
           labels:
             severity: warning
@@ -261,16 +263,16 @@ spec:
             runbook: docs/runbooks/EtcdGuardReviewSkipped.md
             summary: The API server allowed a request without a check, because the webhook {{ "{{" }} $labels.name }} failed.
           expr: |-
-            sum by (name) (
+            sum by (cluster, name) (
             
               increase(apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}[15m]) > 0
                 or
               apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}
-                and on (job, instance) (up offset 15m == 1)
+                and on (cluster, job, instance) (up offset 15m == 1)
                 unless apiserver_admission_webhook_fail_open_count offset 15m
                 or
               apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}
-                and on (job, instance) (process_start_time_seconds > time() - 900)
+                and on (cluster, job, instance) (process_start_time_seconds > time() - 900)
             )
           labels:
             severity: warning
@@ -279,7 +281,7 @@ spec:
             description: '{{ "{{" }} printf "%.0f" $value }} leadership transfers failed in 15 minutes. Drains and rolling updates are blocked at the leader''s pod.'
             runbook: docs/runbooks/EtcdGuardHandOffsFail.md
             summary: Leadership transfers in etcd cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.guard }} are failing.
-          expr: sum by (namespace, guard) (increase(etcdguard_handoffs_total{outcome="failed"}[15m])) > 2
+          expr: sum by (cluster, namespace, guard) (increase(etcdguard_handoffs_total{outcome="failed"}[15m])) > 2
           labels:
             severity: warning
         - alert: EtcdGuardInternalErrors
@@ -288,7 +290,7 @@ spec:
             runbook: docs/runbooks/EtcdGuardInternalErrors.md
             summary: etcd-guard denied a request of kind {{ "{{" }} $labels.operation }} because of an internal error.
           expr: |-
-            sum by (operation) (
+            sum by (cluster, operation) (
               increase(etcdguard_admission_requests_total{reason="InternalError"}[10m])
             ) > 0
           labels:
@@ -300,7 +302,8 @@ spec:
             summary: Reviews of kind {{ "{{" }} $labels.operation }} are close to the webhook's timeout.
           expr: |-
             histogram_quantile(0.99,
-              sum by (le, operation) (rate(etcdguard_admission_duration_seconds_bucket[5m]))
+            
+              sum by (cluster, le, operation) (rate(etcdguard_admission_duration_seconds_bucket[5m]))
             ) > 5
           for: 10m
           labels:
@@ -313,7 +316,7 @@ spec:
           expr: |-
             histogram_quantile(0.9,
             
-              sum by (le, method) (
+              sum by (cluster, le, method) (
                 rate(etcdguard_etcd_request_duration_seconds_bucket{outcome="ok", method!="MoveLeader"}[10m])
               )
             ) > 0.5
@@ -326,10 +329,10 @@ spec:
             runbook: docs/runbooks/EtcdGuardEtcdCallsTimeOut.md
             summary: '{{ "{{" }} $value | humanizePercentage }} of the {{ "{{" }} $labels.method }} requests to etcd time out.'
           expr: |-
-            sum by (method) (rate(etcdguard_etcd_request_duration_seconds_count{outcome="timeout"}[10m]))
+            sum by (cluster, method) (rate(etcdguard_etcd_request_duration_seconds_count{outcome="timeout"}[10m]))
             
               /
-            sum by (method) (rate(etcdguard_etcd_request_duration_seconds_count[10m]))
+            sum by (cluster, method) (rate(etcdguard_etcd_request_duration_seconds_count[10m]))
             
               > 0.4
           for: 10m
@@ -358,7 +361,7 @@ spec:
             description: The old version stays in use. etcd-guard's log says what is wrong with the new version.
             runbook: docs/runbooks/EtcdGuardReloadFailed.md
             summary: etcd-guard at {{ "{{" }} $labels.instance }} can't use the new version of its {{ "{{" }} $labels.file }}.
-          expr: sum by (job, instance, file) (increase(etcdguard_reload_failures_total[1h])) > 0
+          expr: sum by (cluster, job, instance, file) (increase(etcdguard_reload_failures_total[1h])) > 0
           labels:
             severity: warning
         - alert: EtcdGuardInjectionIncomplete
@@ -366,7 +369,7 @@ spec:
             description: 'Pods affected in the last hour: {{ "{{" }} printf "%.0f" $value }}. With the outcome incomplete, a pod got only a part of the injection, or nothing. With failed, it got nothing because of an error in etcd-guard. The pods stay that way until they are replaced.'
             runbook: docs/runbooks/EtcdGuardInjectionIncomplete.md
             summary: 'New pods lack the files, readiness gate or grace period that their EtcdGuard injects (outcome: {{ "{{" }} $labels.outcome }}).'
-          expr: sum by (outcome) (increase(etcdguard_injections_total{outcome=~"incomplete|failed"}[1h])) > 0
+          expr: sum by (cluster, outcome) (increase(etcdguard_injections_total{outcome=~"incomplete|failed"}[1h])) > 0
           labels:
             severity: warning
         - alert: EtcdGuardLockDenialsStorm
@@ -374,7 +377,7 @@ spec:
             description: The lock has denied {{ "{{" }} printf "%.0f" $value }} requests a minute for 10 minutes. A controller or a script keeps retrying. It can't succeed until the lock ends, or until spec.exclusive lists that caller.
             runbook: docs/runbooks/EtcdGuardLockDenialsStorm.md
             summary: ExclusiveLock {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.lock }} denies changes repeatedly.
-          expr: 60 * sum by (namespace, lock) (rate(etcdguard_lock_denials_total[5m])) > 6
+          expr: 60 * sum by (cluster, namespace, lock) (rate(etcdguard_lock_denials_total[5m])) > 6
           for: 10m
           labels:
             severity: warning

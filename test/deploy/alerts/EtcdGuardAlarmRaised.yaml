@@ -40,3 +40,12 @@ tests:
       - alertname: EtcdGuardAlarmRaised
         eval_time: 4m
         exp_alerts: []
+  - name: 'Near miss: etcd reports that it has no alarm.'
+    interval: 1m
+    input_series:
+      - series: 'etcdguard_cluster_alarm{namespace="default",guard="etcd",alarm="NOSPACE",instance="10.0.0.1:8080"}'
+        values: '0+0x20'
+    alert_rule_test:
+      - alertname: EtcdGuardAlarmRaised
+        eval_time: 10m
+        exp_alerts: []

@@ -34,7 +34,7 @@ spec:
               block deletions of etcd pods.
             runbook: docs/runbooks/EtcdGuardReplicaDown.md
         - alert: EtcdGuardStatusNotKept
-          expr: max(etcdguard_keeps_status) == 0
+          expr: max by (cluster) (etcdguard_keeps_status) == 0
           for: 5m
           labels:
             severity: warning
@@ -45,12 +45,13 @@ spec:
               members can't fire.
             runbook: docs/runbooks/EtcdGuardStatusNotKept.md
         - alert: EtcdGuardNoLeader
-          expr: |-
-            max by (namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 0
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
+          expr: >-
+            max by (cluster, namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) ==
+            0
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           for: 1m
           labels:
             severity: critical
@@ -62,12 +63,12 @@ spec:
             runbook: docs/runbooks/EtcdGuardNoLeader.md
         - alert: EtcdGuardVolumesOfAnotherCluster
           expr: >-
-            max by (namespace, guard) (last_over_time(etcdguard_volumes_of_another_cluster[3m])) ==
-            1
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
+            max by (cluster, namespace, guard)
+            (last_over_time(etcdguard_volumes_of_another_cluster[3m])) == 1
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           for: 1m
           labels:
             severity: critical
@@ -79,7 +80,7 @@ spec:
               cluster has your data before you replace a member.
             runbook: docs/runbooks/EtcdGuardVolumesOfAnotherCluster.md
         - alert: EtcdGuardAlarmRaised
-          expr: max by (namespace, guard, alarm) (last_over_time(etcdguard_cluster_alarm[3m])) == 1
+          expr: max by (cluster, namespace, guard, alarm) (last_over_time(etcdguard_cluster_alarm[3m])) == 1
           for: 1m
           labels:
             severity: critical
@@ -90,13 +91,13 @@ spec:
             runbook: docs/runbooks/EtcdGuardAlarmRaised.md
         - alert: EtcdGuardNoDisruptionAllowed
           expr: >-
-            max by (namespace, guard) (last_over_time(etcdguard_cluster_disruptions_allowed[3m])) ==
-            0
-              and on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 1
-              and on (namespace, guard)
-                sum by (namespace, guard) (
-                  max by (namespace, guard, health) (last_over_time(etcdguard_cluster_voters[3m]))
+            max by (cluster, namespace, guard)
+            (last_over_time(etcdguard_cluster_disruptions_allowed[3m])) == 0
+              and on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 1
+              and on (cluster, namespace, guard)
+                sum by (cluster, namespace, guard) (
+                  max by (cluster, namespace, guard, health) (last_over_time(etcdguard_cluster_voters[3m]))
                 ) > 2
           for: 30m
           labels:
@@ -109,7 +110,8 @@ spec:
               blocked.
             runbook: docs/runbooks/EtcdGuardNoDisruptionAllowed.md
         - alert: EtcdGuardLearnerNotInSync
-          expr: max by (namespace, guard, member) (last_over_time(etcdguard_cluster_learner_in_sync[3m])) == 0
+          expr: max by (cluster, namespace, guard, member)
+            (last_over_time(etcdguard_cluster_learner_in_sync[3m])) == 0
           for: 30m
           labels:
             severity: warning
@@ -122,7 +124,7 @@ spec:
         - alert: EtcdGuardReservationStuck
           expr: |-
             sum_over_time(
-              (max by (namespace, guard) (etcdguard_reservations) > bool 0)[20m:1m]
+              (max by (cluster, namespace, guard) (etcdguard_reservations) > bool 0)[20m:1m]
             ) >= 15
           labels:
             severity: warning
@@ -134,7 +136,7 @@ spec:
               other members are denied.
             runbook: docs/runbooks/EtcdGuardReservationStuck.md
         - alert: EtcdGuardClaimTerminating
-          expr: max by (namespace, guard) (last_over_time(etcdguard_members_losing_data[3m])) > 0
+          expr: max by (cluster, namespace, guard) (last_over_time(etcdguard_members_losing_data[3m])) > 0
           for: 5m
           labels:
             severity: critical
@@ -147,9 +149,9 @@ spec:
             runbook: docs/runbooks/EtcdGuardClaimTerminating.md
         - alert: EtcdGuardSuspended
           expr: |-
-            max by (namespace, guard) (last_over_time(etcdguard_guarded_pods[3m])) > 0
-              and on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+            max by (cluster, namespace, guard) (last_over_time(etcdguard_guarded_pods[3m])) > 0
+              and on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
           for: 1h
           labels:
             severity: warning
@@ -161,8 +163,8 @@ spec:
             runbook: docs/runbooks/EtcdGuardSuspended.md
         - alert: EtcdGuardWebhookNotCalled
           expr: >-
-            max by (namespace, guard) (max_over_time(etcdguard_guarded_pods[3m])) > 0
-              and on (namespace, guard)
+            max by (cluster, namespace, guard) (max_over_time(etcdguard_guarded_pods[3m])) > 0
+              and on (cluster, namespace, guard)
                 last_over_time(etcdguard_condition_not_true{reason=~"WebhookNotRegistered|NamespaceNotLabelled"}[3m])
           for: 1h
           labels:
@@ -175,7 +177,7 @@ spec:
             runbook: docs/runbooks/EtcdGuardWebhookNotCalled.md
         - alert: EtcdGuardRepairUnfinished
           expr: >-
-            max by (namespace, guard, reason) (
+            max by (cluster, namespace, guard, reason) (
               last_over_time(etcdguard_condition_not_true{reason=~"RestoreUnfinished|ReplacementUnfinished"}[3m])
             )
           for: 1h
@@ -189,14 +191,14 @@ spec:
               off.
             runbook: docs/runbooks/EtcdGuardRepairUnfinished.md
         - alert: EtcdGuardNotInForce
-          expr: |-
-            max by (namespace, guard) (last_over_time(etcdguard_guarded_pods[3m])) > 0
-              and on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_in_force[3m])) == 0
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
+          expr: >-
+            max by (cluster, namespace, guard) (last_over_time(etcdguard_guarded_pods[3m])) > 0
+              and on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_in_force[3m])) == 0
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           for: 10m
           labels:
             severity: warning
@@ -209,11 +211,12 @@ spec:
             runbook: docs/runbooks/EtcdGuardNotInForce.md
         - alert: EtcdGuardUnguardedPods
           expr: >-
-            max by (namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m])) > 0
+            max by (cluster, namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m])) >
+            0
               unless
-                max by (namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m]))
-                  <= sum by (namespace) (
-                    max by (namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!=""}[3m]))
+                max by (cluster, namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m]))
+                  <= sum by (cluster, namespace) (
+                    max by (cluster, namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!=""}[3m]))
                   )
           for: 15m
           labels:
@@ -226,9 +229,9 @@ spec:
             runbook: docs/runbooks/EtcdGuardUnguardedPods.md
         - alert: EtcdGuardAutoProtectIncomplete
           expr: >-
-            sum by (reason) (
-              max by (namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!="", reason!="OptedOut"}[3m]))
-                and on (namespace, reason) last_over_time(etcdguard_unguarded_pods[3m] offset 10m)
+            sum by (cluster, reason) (
+              max by (cluster, namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!="", reason!="OptedOut"}[3m]))
+                and on (cluster, namespace, reason) last_over_time(etcdguard_unguarded_pods[3m] offset 10m)
             ) > 0
           for: 5m
           labels:
@@ -240,7 +243,7 @@ spec:
               each reason.
             runbook: docs/runbooks/EtcdGuardAutoProtectIncomplete.md
         - alert: EtcdGuardDenialsStorm
-          expr: 60 * sum by (namespace, guard) (rate(etcdguard_denials_total[5m])) > 6
+          expr: 60 * sum by (cluster, namespace, guard) (rate(etcdguard_denials_total[5m])) > 6
           for: 10m
           labels:
             severity: warning
@@ -253,11 +256,11 @@ spec:
             runbook: docs/runbooks/EtcdGuardDenialsStorm.md
         - alert: EtcdGuardUnverifiable
           expr: >-
-            sum by (namespace, guard) (
+            sum by (cluster, namespace, guard) (
               increase(etcdguard_admission_requests_total{reason="Unverifiable", dry_run="false"}[15m])
             ) > 4
-              unless on (namespace, guard)
-                max by (namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
+              unless on (cluster, namespace, guard)
+                max by (cluster, namespace, guard) (last_over_time(etcdguard_auto_protect_idle[3m])) == 1
           labels:
             severity: warning
           annotations:
@@ -268,14 +271,14 @@ spec:
             runbook: docs/runbooks/EtcdGuardUnverifiable.md
         - alert: EtcdGuardBreakGlassUsed
           expr: >-
-            sum by (namespace, guard) (increase(etcdguard_break_glass_total[15m])) > 0
+            sum by (cluster, namespace, guard) (increase(etcdguard_break_glass_total[15m])) > 0
               or
-            sum by (namespace, guard)
+            sum by (cluster, namespace, guard)
             (increase(etcdguard_claim_reviews_total{reason="BreakGlass"}[15m])) > 0
               or
-            sum by (namespace, guard) (
+            sum by (cluster, namespace, guard) (
               (etcdguard_break_glass_total or etcdguard_claim_reviews_total{reason="BreakGlass"})
-                and on (job, instance) (process_start_time_seconds > time() - 900)
+                and on (cluster, job, instance) (process_start_time_seconds > time() - 900)
             ) > 0
           labels:
             severity: warning
@@ -288,15 +291,15 @@ spec:
             runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
         - alert: EtcdGuardReviewSkipped
           expr: >-
-            sum by (name) (
+            sum by (cluster, name) (
               increase(apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}[15m]) > 0
                 or
               apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}
-                and on (job, instance) (up offset 15m == 1)
+                and on (cluster, job, instance) (up offset 15m == 1)
                 unless apiserver_admission_webhook_fail_open_count offset 15m
                 or
               apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}
-                and on (job, instance) (process_start_time_seconds > time() - 900)
+                and on (cluster, job, instance) (process_start_time_seconds > time() - 900)
             )
           labels:
             severity: warning
@@ -308,7 +311,8 @@ spec:
               its members and its PVCs.
             runbook: docs/runbooks/EtcdGuardReviewSkipped.md
         - alert: EtcdGuardHandOffsFail
-          expr: sum by (namespace, guard) (increase(etcdguard_handoffs_total{outcome="failed"}[15m])) > 2
+          expr: sum by (cluster, namespace, guard) (increase(etcdguard_handoffs_total{outcome="failed"}[15m]))
+            > 2
           labels:
             severity: warning
           annotations:
@@ -319,7 +323,7 @@ spec:
             runbook: docs/runbooks/EtcdGuardHandOffsFail.md
         - alert: EtcdGuardInternalErrors
           expr: |-
-            sum by (operation) (
+            sum by (cluster, operation) (
               increase(etcdguard_admission_requests_total{reason="InternalError"}[10m])
             ) > 0
           labels:
@@ -330,9 +334,9 @@ spec:
               deletions in protected namespaces are denied, even for pods that don't run etcd.
             runbook: docs/runbooks/EtcdGuardInternalErrors.md
         - alert: EtcdGuardReviewsSlow
-          expr: |-
+          expr: >-
             histogram_quantile(0.99,
-              sum by (le, operation) (rate(etcdguard_admission_duration_seconds_bucket[5m]))
+              sum by (cluster, le, operation) (rate(etcdguard_admission_duration_seconds_bucket[5m]))
             ) > 5
           for: 10m
           labels:
@@ -346,7 +350,7 @@ spec:
         - alert: EtcdGuardEtcdCallsSlow
           expr: >-
             histogram_quantile(0.9,
-              sum by (le, method) (
+              sum by (cluster, le, method) (
                 rate(etcdguard_etcd_request_duration_seconds_bucket{outcome="ok", method!="MoveLeader"}[10m])
               )
             ) > 0.5
@@ -360,10 +364,10 @@ spec:
             runbook: docs/runbooks/EtcdGuardEtcdCallsSlow.md
         - alert: EtcdGuardEtcdCallsTimeOut
           expr: >-
-            sum by (method)
+            sum by (cluster, method)
             (rate(etcdguard_etcd_request_duration_seconds_count{outcome="timeout"}[10m]))
               /
-            sum by (method) (rate(etcdguard_etcd_request_duration_seconds_count[10m]))
+            sum by (cluster, method) (rate(etcdguard_etcd_request_duration_seconds_count[10m]))
               > 0.4
           for: 10m
           labels:
@@ -397,7 +401,7 @@ spec:
               not protected (Ignore)."
             runbook: docs/runbooks/EtcdGuardCertificateExpiresToday.md
         - alert: EtcdGuardReloadFailed
-          expr: sum by (job, instance, file) (increase(etcdguard_reload_failures_total[1h])) > 0
+          expr: sum by (cluster, job, instance, file) (increase(etcdguard_reload_failures_total[1h])) > 0
           labels:
             severity: warning
           annotations:
@@ -405,7 +409,8 @@ spec:
             description: The old version stays in use. etcd-guard's log says what is wrong with the new version.
             runbook: docs/runbooks/EtcdGuardReloadFailed.md
         - alert: EtcdGuardInjectionIncomplete
-          expr: sum by (outcome) (increase(etcdguard_injections_total{outcome=~"incomplete|failed"}[1h])) > 0
+          expr: sum by (cluster, outcome)
+            (increase(etcdguard_injections_total{outcome=~"incomplete|failed"}[1h])) > 0
           labels:
             severity: warning
           annotations:
@@ -417,7 +422,7 @@ spec:
               replaced.'
             runbook: docs/runbooks/EtcdGuardInjectionIncomplete.md
         - alert: EtcdGuardLockDenialsStorm
-          expr: 60 * sum by (namespace, lock) (rate(etcdguard_lock_denials_total[5m])) > 6
+          expr: 60 * sum by (cluster, namespace, lock) (rate(etcdguard_lock_denials_total[5m])) > 6
           for: 10m
           labels:
             severity: warning
