@@ -1,5 +1,5 @@
+import leven from 'leven';
 import type { ConfigOf } from '../options.ts';
-import { editDistance } from '../../text/edit-distance.ts';
 import type { Streams } from '../streams.ts';
 import { formatTable, wrapParagraph } from '../table.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from './reasons.ts';
@@ -66,7 +66,7 @@ function findSimilarReasons(input: string): readonly string[] {
   return EXPLAINED_REASONS.map((reason) => {
     const candidate = reason.toLowerCase();
     const isSubstring = lowerInput.length > 2 && (candidate.includes(lowerInput) || lowerInput.includes(candidate));
-    return { reason, distance: isSubstring ? 0 : editDistance(lowerInput, candidate) };
+    return { reason, distance: isSubstring ? 0 : leven(lowerInput, candidate) };
   })
     .filter(({ distance }) => distance <= maxDistance)
     .sort((a, b) => a.distance - b.distance)

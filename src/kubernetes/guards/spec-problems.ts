@@ -1,5 +1,5 @@
+import leven from 'leven';
 import { z } from 'zod';
-import { editDistance } from '../../text/edit-distance.ts';
 import { getField } from '../../text/json.ts';
 
 /** A problem in a spec, at a path such as `spec.policy.quorum` or `spec.selector.matchExpressions[0].values`. */
@@ -139,9 +139,7 @@ export function suggestField(path: string, field: string, schema: unknown): stri
   // A guard that is loaded from a file has fields such as `caFile` instead of `secretName`.
   if (field === 'secretName' && fileFields.length > 0) return ` (in files: ${fileFields.join(', ')})`;
   if (field.length < MIN_FIELD_LENGTH) return '';
-  const similar = knownFields.find(
-    (name) => editDistance(field.toLowerCase(), name.toLowerCase()) <= MAX_EDIT_DISTANCE,
-  );
+  const similar = knownFields.find((name) => leven(field.toLowerCase(), name.toLowerCase()) <= MAX_EDIT_DISTANCE);
   return similar === undefined ? '' : ` (did you mean ${similar}?)`;
 }
 
