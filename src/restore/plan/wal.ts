@@ -2,6 +2,7 @@
  * Reads the end of etcd's write-ahead log (WAL). A segment is a series of frames: eight bytes of length, a protobuf
  * record, and padding. Each record has the CRC-32C of all data so far. The format is the same from etcd 3.4 to 3.7.
  */
+import crc32c from 'crc-32/crc32c.js';
 
 /** The position of an entry in the raft log. */
 export interface Position {
@@ -237,15 +238,7 @@ function encodeVarints(...values: readonly number[]): Buffer {
   return Buffer.from(bytes);
 }
 
-/** The table for CRC-32C (Castagnoli). Node's zlib.crc32 uses a different polynomial. */
-const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0);
-  return crc;
-});
-
+/** Node's zlib.crc32 uses another polynomial. The library's result is signed, and the one in a record is not. */
 function updateCrc(previous: number, data: Buffer): number {
-  let crc = ~previous;
-  for (let at = 0; at < data.length; at++) crc = (crc >>> 8) ^ (CRC_TABLE[(crc ^ (data[at] ?? 0)) & 0xff] ?? 0);
-  return ~crc >>> 0;
+  return crc32c.buf(data, previous) >>> 0;
 }
