@@ -1,13 +1,15 @@
 import { YAMLParseError } from 'yaml';
 
 /**
- * Characters that end up in text copied from a web page or document, with the advice to fix each.
+ * Characters that end up in text copied from a web page or document, or saved in another encoding, with the advice to fix each.
  */
 const PASTE_ARTIFACTS: readonly {
   readonly pattern: RegExp;
   readonly name: string;
   readonly advice: string;
 }[] = [
+  // UTF-16 without a byte-order mark.
+  { pattern: /\0/g, name: 'a zero byte', advice: 'save the file as UTF-8' },
   { pattern: /[\u00A0\u202F]/g, name: 'a no-break space', advice: 'type a plain one' },
   {
     pattern: /[\u1680\u2000-\u200A\u205F\u3000]/g,

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer, get } from 'node:https';
@@ -8,7 +9,7 @@ import { CredentialSource } from '../../src/kubernetes/api/credentials.ts';
 import { loadBearerToken } from '../../src/webhook/server/bearer-token.ts';
 import { loadCertificate } from '../../src/webhook/server/certificate.ts';
 import { loadClientAuthority } from '../../src/webhook/server/client-authority.ts';
-import { readText } from '../../src/text/decode.ts';
+import { readText, toUtf8 } from '../../src/text/decode.ts';
 import { CertificateAuthority, type Certificate } from '../harness/network/certificates.ts';
 import { findFreePort } from '../harness/network/loopback.ts';
 import { SAVED } from './saved.ts';
@@ -79,4 +80,16 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
     const responses = await once(get({ host: '127.0.0.1', port, agent }), 'response');
     expect(responses).toMatchObject([{ statusCode: 200 }]);
   });
+});
+
+test('content without a byte-order mark keeps its bytes', () => {
+  const { raw } = new X509Certificate(pair.cert);
+  expect(toUtf8(raw)).toEqual(raw);
+});
+
+test('a kubeconfig in UTF-16 without a byte-order mark is rejected with the cause', async () => {
+  await writeFile(getPath('unmarked'), Buffer.from(KUBECONFIG, 'utf16le'));
+  await expect(CredentialSource.open({ kind: 'kubeconfig', files: [getPath('unmarked')] })).rejects.toThrow(
+    /save the file as UTF-8/,
+  );
 });

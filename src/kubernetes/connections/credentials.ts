@@ -48,6 +48,7 @@ export function decodeCredential(content: Buffer): string {
 /** Returns why the content is not a valid user name or password, such as "is empty", or null if it is valid. */
 export function findCredentialProblem(content: Buffer): string | null {
   // Text in another encoding would be decoded to a wrong name or password, and etcd's error would not show the cause.
-  if (!isUtf8(content)) return 'is not in UTF-8: save it as UTF-8';
+  // UTF-16 without a byte-order mark can be valid UTF-8, but it has zero bytes.
+  if (!isUtf8(content) || content.includes(0)) return 'is not in UTF-8: save it as UTF-8';
   return decodeCredential(content) === '' ? 'is empty' : null;
 }

@@ -58,12 +58,21 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
   });
 });
 
-test('rejects a password file that is not in UTF-8', async () => {
+test.each([
+  ['Latin-1', Buffer.from('pässword', 'latin1')],
+  ['UTF-16 without a byte-order mark', Buffer.from('password', 'utf16le')],
+])('rejects a password file in %s', async (_, content) => {
   const guards = join(directory, 'guards.yaml');
   await writeFile(guards, GUARD.replaceAll('DIR', directory));
-  await writeFile(join(directory, 'password'), Buffer.from('pässword', 'latin1'));
+  await writeFile(join(directory, 'password'), content);
   const { problems = [] } = await loadGuardFiles([guards]);
   expect(problems.map(({ path, message }) => `${path}: ${message}`)).toEqual([
     'spec.members.auth.passwordFile: the file is not in UTF-8: save it as UTF-8',
   ]);
+});
+
+test('rejects an EtcdGuard file in UTF-16 without a byte-order mark, and says why', async () => {
+  await writeFile(getPath('unmarked.yaml'), Buffer.from(GUARD, 'utf16le'));
+  const { problems = [] } = await loadGuardFiles([getPath('unmarked.yaml')]);
+  expect(problems[0]?.message).toContain('save the file as UTF-8');
 });
