@@ -152,15 +152,12 @@ async function loadConfig(access: ClusterAccess, plugins: PluginRunner): Promise
   } catch (error) {
     throw asApiError(error);
   }
-  // Only kubectl may renew an OIDC token. A refresh token is often valid once, and we would not save its successor.
-  delete getOidcProvider(config)?.config?.['refresh-token'];
   return { resolved, config };
 }
 
-/** Returns the user's legacy `auth-provider: oidc`, or null if there is none. */
-function getOidcProvider(config: KubeConfig): { readonly config?: Record<string, string> } | null {
-  const provider = config.getCurrentUser()?.authProvider;
-  return provider?.name === 'oidc' ? provider : null;
+/** True if the user has the legacy `auth-provider: oidc`. */
+function usesOidc(config: KubeConfig): boolean {
+  return config.getCurrentUser()?.authProvider?.name === 'oidc';
 }
 
 async function buildCredentials(
@@ -175,7 +172,7 @@ async function buildCredentials(
     const token = await readText(resolved.tokenFile);
     headers['Authorization'] = `Bearer ${token.trim()}`;
   }
-  if (getOidcProvider(config) !== null && !headers['Authorization'] && !options.cert) {
+  if (usesOidc(config) && !headers['Authorization'] && !options.cert) {
     const advice = 'Run kubectl once to renew it, for example kubectl version, and try again';
     throw new ApiError('login', `can't log in to the cluster: the OIDC token in the kubeconfig has expired. ${advice}`);
   }
@@ -244,7 +241,7 @@ function asApiError(error: unknown): ApiError {
     return new ApiError('certificate', `the client certificate ${describeCertificateProblem(problem)}`);
   }
   const why = error instanceof Error ? redactSecrets(error.message) : 'unknown error';
-  // Without its cause: client-node throws a TypeError for an incomplete auth-provider, which is not a bug of ours.
+  // Without its cause: what client-node throws for malformed credentials is not a bug of ours.
   return new ApiError('unreachable', `no credentials for the API server: ${why}`);
 }
 

@@ -148,6 +148,9 @@ function buildFileSchema(directory: string) {
     provideClusterInfo: flag,
     installHint: text,
   });
+  // client-node gets only the token. Other settings would make it run a command, or renew the token. Only kubectl may
+  // do that, because a refresh token is often valid once, and we would not save its successor.
+  const provider = z.object({ name: textOrEmpty, config: z.object({ 'id-token': text }).nullish() });
   const user = z.looseObject({
     'client-certificate': path,
     'client-key': path,
@@ -162,6 +165,7 @@ function buildFileSchema(directory: string) {
       )
       .nullish(),
     exec: exec.nullish(),
+    'auth-provider': provider.nullish(),
   });
   const context = z.looseObject({ cluster: text, user: text, namespace: text });
   return z.object({
@@ -314,6 +318,7 @@ function buildResolvedConfig(
   const hasTls = new URL(server).protocol === 'https:';
   // Like kubectl, send no credentials in clear text. `kubectl proxy` needs none, and passes impersonation on.
   const credentials: User = hasTls ? overrideUser(parts.user, overrides) : {};
+  checkAuthProvider(credentials);
   const { tokenFile, exec: _exec, ...user } = credentials;
   // @kubernetes/client-node refuses plain HTTP unless insecure-skip-tls-verify is set.
   const plainHttpSettings = hasTls ? {} : { 'insecure-skip-tls-verify': true };
@@ -333,6 +338,19 @@ function buildResolvedConfig(
       'current-context': 'context',
     },
   };
+}
+
+const PROVIDER_PLUGINS = new Map([
+  ['gcp', 'the credential plugin gke-gcloud-auth-plugin'],
+  ['azure', 'the credential plugin kubelogin'],
+]);
+
+/** kubectl has only `oidc` too. client-node would run the command of another provider without a time limit. */
+function checkAuthProvider({ 'auth-provider': provider }: User): void {
+  if (!provider || provider.name === 'oidc') return;
+  const plugin = PROVIDER_PLUGINS.get(provider.name) ?? "your provider's credential plugin";
+  const why = `the kubeconfig's user has the auth-provider '${provider.name}', which is not supported`;
+  throw new ApiError('login', `can't log in to the cluster: ${why}. Replace it with an exec entry for ${plugin}`);
 }
 
 /** As in client-go, a user's other credentials take precedence over the plugin. */

@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { orApiError } from '../../../src/kubernetes/api/api.ts';
@@ -152,4 +152,40 @@ test('an expired OIDC token is named, and its successor is used once kubectl has
   expect(server.requests).toMatchObject([
     { headers: { authorization: `Bearer ${renewed['auth-provider'].config['id-token']}` } },
   ]);
+});
+
+/** Returns a provider's settings with each kind of command that client-node would run. The commands create a file. */
+function buildProviderCommands() {
+  const file = join(directory.path, 'ran');
+  return { 'cmd-path': 'touch', 'cmd-args': file, exec: { command: 'touch', args: [file] } };
+}
+
+test.each([
+  ['gcp', /gke-gcloud-auth-plugin/],
+  ['azure', /kubelogin/],
+  ['exec', /credential plugin/],
+  ['', /credential plugin/],
+])('the auth provider %j is rejected before its command runs', async (name, advice) => {
+  const connecting = connect({ 'auth-provider': { name, config: buildProviderCommands() } });
+  const error = await orApiError(connecting.then((api) => api.get(MAPS, 'a', MS)));
+  expect(await readdir(directory.path)).not.toContain('ran');
+  expect(error).toMatchObject({ message: expect.stringContaining(`auth-provider '${name}'`) });
+  expect(error).toMatchObject({ message: expect.stringMatching(advice) });
+  expect(server.requests).toEqual([]);
+});
+
+test('the auth provider oidc sends its token, and runs no command', async () => {
+  const { config } = buildOidcUser(3_600)['auth-provider'];
+  const api = await connect({ 'auth-provider': { name: 'oidc', config: { ...config, ...buildProviderCommands() } } });
+  await orApiError(api.get(MAPS, 'a', MS));
+  expect(await readdir(directory.path)).not.toContain('ran');
+  expect(server.requests).toMatchObject([{ headers: { authorization: `Bearer ${config['id-token']}` } }]);
+});
+
+test('--token replaces an auth provider that is not supported', async () => {
+  const access = await server.access(directory.path, { 'auth-provider': { name: 'gcp' } });
+  const api = await connectKubernetes({ ...access, overrides: { token: 'secret' } });
+  onTestFinished(() => api.close());
+  await api.get(MAPS, 'a', MS);
+  expect(server.requests).toMatchObject([{ headers: { authorization: 'Bearer secret' } }]);
 });
