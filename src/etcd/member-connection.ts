@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { InterceptingCall } from '@grpc/grpc-js';
+import { InterceptingCall, status as GrpcCode, type StatusObject } from '@grpc/grpc-js';
 import type { Etcd3 } from 'etcd3';
 import type { Clock } from '../concurrency/clock.ts';
 import {
@@ -121,7 +121,7 @@ export class MemberConnection {
     const { clock, observer, tls } = this.#context;
     const startMs = clock.now();
     if (startMs >= window.untilMs) return { ok: false, failure: TIMED_OUT };
-    const interceptors = token === null ? [rewriteInvalidTokenError] : [rewriteInvalidTokenError, token];
+    const interceptors = token === null ? [rewriteEtcdErrors] : [rewriteEtcdErrors, token];
     const options = { deadline: window.wallClockDeadlineMs, interceptors };
     let outcome: Outcome<T>;
     try {
@@ -175,23 +175,24 @@ export class MemberConnection {
   }
 }
 
-/**
- * Removes the prefix from etcd's error `etcdserver: invalid auth token`. Otherwise etcd3 would recognize the full text
- * and repeat the call with the same token until the deadline, and a healthy member would seem silent.
- */
-const rewriteInvalidTokenError: Interceptor = (options, nextCall) =>
+/** Keeps etcd3 from acting on the errors with which a member answers. */
+const rewriteEtcdErrors: Interceptor = (options, nextCall) =>
   new InterceptingCall(nextCall(options), {
     start(metadata, _listener, next) {
-      next(metadata, {
-        onReceiveStatus(status, report) {
-          // Despite its type, `details` is undefined if the server sent a status without a message.
-          const details: unknown = status.details;
-          const isInvalid = typeof details === 'string' && details.includes(INVALID_TOKEN);
-          report(isInvalid ? { ...status, details: INVALID_TOKEN } : status);
-        },
-      });
+      next(metadata, { onReceiveStatus: (status, report) => report(rewriteStatus(status)) });
     },
   });
+
+function rewriteStatus(status: StatusObject): StatusObject {
+  // Despite its type, `details` is undefined if the server sent a status without a message.
+  const details: unknown = status.details;
+  if (typeof details !== 'string') return status;
+  // etcd3 would recognize the full text, `etcdserver: invalid auth token`, and repeat the call with the same token until
+  // the deadline. A healthy member would then seem silent.
+  if (details.includes(INVALID_TOKEN)) return { ...status, details: INVALID_TOKEN };
+  // etcd3 closes the connection after codes such as UNAVAILABLE, with which a learner answers in every round.
+  return details.startsWith('etcdserver: ') ? { ...status, code: GrpcCode.FAILED_PRECONDITION } : status;
+}
 
 function shouldRetry(failure: Failure, session: Session, window: RequestWindow): boolean {
   // After a timeout there is no time left for a retry.

@@ -1,4 +1,4 @@
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
@@ -275,4 +275,18 @@ describe('members that stop and come back', () => {
     expect(listKinds(await etcd.ask(endpoints, 5000))[paused.name]).toBe('status');
     expect(observed.summary).toContain('Status timeout');
   });
+});
+
+test('the connection to a learner stays open, although the learner rejects requests in each round', async () => {
+  const own = await startEtcdCluster({ members: 1 });
+  onTestFinished(() => own.stop());
+  const learner = await own.addLearner();
+  const forwarder = await Forwarder.to(learner.address);
+  onTestFinished(() => forwarder.close());
+  const endpoints = [{ pod: learner.name, address: forwarder.address }];
+  for (let round = 0; round < 10; round++) {
+    expect(getStatus(await etcd.ask(endpoints, 5000), learner.name).id).toBe(learner.id);
+    expect((await etcd.prove(endpoints, 5000)).get(learner.name)?.served).toBe(false);
+  }
+  expect(forwarder.accepted).toBe(1);
 });
