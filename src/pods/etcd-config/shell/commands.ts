@@ -102,7 +102,12 @@ class Parser {
     const isIsolated = this.#operator.startsWith('|') || next === '|' || next === '|&';
     const scope = isIsolated ? ISOLATED : (block.chain ?? block.branch);
     if (this.#words.length > 0) {
-      const command = { words: this.#words, scope, mayRepeat: block.mayRepeat };
+      // In dash and BusyBox, the body of a function may be a simple command.
+      const placement = this.#isFunctionNext
+        ? { scope: ISOLATED, mayRepeat: true }
+        : { scope, mayRepeat: block.mayRepeat };
+      const command = { words: this.#words, ...placement };
+      this.#isFunctionNext = false;
       this.#commands.push(command);
       block.first ??= command;
     }

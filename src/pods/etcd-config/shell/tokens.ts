@@ -70,7 +70,7 @@ function findWordEnd(text: string, start: number): number {
  */
 export function tokenize(script: string): readonly Token[] | null {
   const tokens: Token[] = [];
-  const delimiters: string[] = [];
+  const delimiters: Delimiter[] = [];
   let at = 0;
   while (at < script.length) {
     const blank = matchAt(BLANK, script, at);
@@ -84,20 +84,28 @@ export function tokenize(script: string): readonly Token[] | null {
     at = findWordEnd(script, start);
     const text = script.slice(start, at);
     if (redirection === '') tokens.push({ kind: 'word', text });
-    else if (/^\d*<<(?!<)/.test(redirection)) delimiters.push(text.replaceAll(/["'\\]/g, ''));
+    else if (/^\d*<<(?!<)/.test(redirection)) {
+      delimiters.push({ text: text.replaceAll(/["'\\]/g, ''), mayBeIndented: redirection.includes('-') });
+    }
   }
   return at === Infinity ? null : tokens;
 }
 
+/** The line that ends a here-document. Only after `<<-` may it begin with tabs. */
+interface Delimiter {
+  readonly text: string;
+  readonly mayBeIndented: boolean;
+}
+
 /** Adds a word for each here-document that begins at `start`, and returns the index after the last one. */
-function readHereDocuments(script: string, start: number, delimiters: readonly string[], tokens: Token[]): number {
+function readHereDocuments(script: string, start: number, delimiters: readonly Delimiter[], tokens: Token[]): number {
   let at = start;
-  for (const delimiter of delimiters) {
+  for (const { text, mayBeIndented } of delimiters) {
     const lines = [];
     while (at < script.length) {
       const line = matchAt(/[^\n]*/y, script, at);
       at += line.length + 1;
-      if (line.replace(/^\t+/, '') === delimiter) break;
+      if ((mayBeIndented ? line.replace(/^\t+/, '') : line) === text) break;
       lines.push(line);
     }
     tokens.push({ kind: 'word', text: `'${lines.join('\n').replaceAll("'", '"')}\n'` });
