@@ -4,5 +4,5 @@ description: An admission webhook that protects etcd clusters on Kubernetes from
 type: application
 version: 0.10.0
 appVersion: 0.10.0
-kubeVersion: '>=1.20.0-0'
+kubeVersion: '>=1.30.0-0'
 keywords: [etcd, admission, webhook, quorum]

@@ -1,13 +1,11 @@
-# etcd-guard's namespace and permissions. The Secrets that EtcdGuards name are not included: grant access to those by
-# name, in the namespace of each EtcdGuard, as components/secrets does.
+# Rendered by `npm run chart` from deploy/chart/templates/20-rbac.yaml.
+
 apiVersion: v1
 kind: Namespace
 metadata:
   name: etcd-guard
   labels:
-    # The webhooks exclude this namespace by this label. Kubernetes before 1.21 does not set it.
-    kubernetes.io/metadata.name: etcd-guard
-    # etcd-guard needs no privileges, so no pod in this namespace gets any.
+    # etcd-guard needs no privileges, unless it mounts a node's files or uses the host network.
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/warn: restricted
 ---
@@ -17,6 +15,8 @@ metadata:
   name: etcd-guard
   namespace: etcd-guard
 ---
+# The Secrets that EtcdGuards name are not included. Grant access to those by name, in the namespace of each EtcdGuard,
+# as the component `secrets` does.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -67,8 +67,7 @@ rules:
   - apiGroups: ['']
     resources: [services]
     verbs: [get]
-  # get, list: check whether a member's PVC is being deleted, because deleting the pod then destroys its data. Without
-  # this permission, etcd-guard assumes that volumes outlive their pods.
+  # get, list: check whether a member's PVC is being deleted, because deleting the pod then destroys its data.
   - apiGroups: ['']
     resources: [persistentvolumeclaims]
     verbs: [get, list]
@@ -91,6 +90,20 @@ rules:
     verbs: [create, patch, list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: etcd-guard-certificate
+rules:
+  # get: check that the caBundle matches etcd-guard's certificate, and read the namespaceSelector for the status of
+  # EtcdGuards. Without this permission, etcd-guard assumes the default selector.
+  # list, watch: notice at once if the caBundle is cleared.
+  # patch: write the caBundle.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingwebhookconfigurations]
+    resourceNames: [etcd-guard]
+    verbs: [get, list, watch, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: etcd-guard
@@ -98,6 +111,19 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: etcd-guard
+subjects:
+  - kind: ServiceAccount
+    name: etcd-guard
+    namespace: etcd-guard
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: etcd-guard-certificate
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: etcd-guard-certificate
 subjects:
   - kind: ServiceAccount
     name: etcd-guard
@@ -123,47 +149,6 @@ rules:
     resources: [secrets]
     verbs: [create]
 ---
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: etcd-guard-certificate
-  namespace: etcd-guard
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: Role
-  name: etcd-guard-certificate
-subjects:
-  - kind: ServiceAccount
-    name: etcd-guard
-    namespace: etcd-guard
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: etcd-guard-certificate
-rules:
-  # get: check that the caBundle matches etcd-guard's certificate, and read the namespaceSelector for the status of
-  # EtcdGuards. Without this permission, etcd-guard assumes the default selector.
-  # list, watch: notice at once if the caBundle is cleared.
-  # patch: write the caBundle.
-  - apiGroups: [admissionregistration.k8s.io]
-    resources: [validatingwebhookconfigurations]
-    resourceNames: [etcd-guard]
-    verbs: [get, list, watch, patch]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: etcd-guard-certificate
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: etcd-guard-certificate
-subjects:
-  - kind: ServiceAccount
-    name: etcd-guard
-    namespace: etcd-guard
----
 # For the Lease that elects the replica that writes the status.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -180,6 +165,20 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: etcd-guard-certificate
+  namespace: etcd-guard
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: etcd-guard-certificate
+subjects:
+  - kind: ServiceAccount
+    name: etcd-guard
+    namespace: etcd-guard
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -1,3 +1,5 @@
+# Rendered by `npm run chart` from deploy/chart/templates/25-roles.yaml.
+
 # Extends the built-in roles view, edit and admin, so that anyone who can view a namespace can read its EtcdGuards and
 # ExclusiveLocks.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -1,3 +1,5 @@
+# Rendered by `npm run chart` from deploy/chart/templates/30-service.yaml.
+
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,7 +14,6 @@ spec:
     # The API server sends admission requests to this port.
     - name: https
       port: 443
-      # Server-side apply on Kubernetes 1.20 rejects a port without a protocol.
       protocol: TCP
       targetPort: https
     # Plain HTTP: /metrics, /healthz, /readyz and the status page.

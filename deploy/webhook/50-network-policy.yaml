@@ -1,3 +1,5 @@
+# Rendered by `npm run chart` from deploy/chart/templates/50-network-policy.yaml.
+
 # Allows ingress from the API server and Prometheus, and all egress. The policy has no effect unless your network plugin
 # enforces NetworkPolicies.
 apiVersion: networking.k8s.io/v1
@@ -16,8 +18,8 @@ spec:
     - ports:
         - port: https
           protocol: TCP
-    # Metrics are admitted from pods labelled as Prometheus, in any namespace. The kubelet's probes need no rule,
-    # because traffic from the pod's own node is always allowed.
+    # By default, metrics are admitted from pods labelled as Prometheus, in any namespace. The kubelet's probes need no
+    # rule, because traffic from the pod's own node is always allowed.
     - from:
         - namespaceSelector: {}
           podSelector:

@@ -1,6 +1,7 @@
-# While etcd-guard is down, pods in namespaces labelled etcd-guard.io/protect: enabled can't be deleted or evicted
-# (docs/operate/guard-down.md). The following command ends that, and all other denials except those of deletion protection.
-# Before Kubernetes 1.30, omit the last argument.
+# Rendered by `npm run chart` from deploy/chart/templates/60-webhook.yaml.
+
+# While etcd-guard is down, etcd's pods and PVCs can't be deleted in protected namespaces (docs/operate/guard-down.md).
+# The following command ends that, and all other denials except those of deletion protection.
 # kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -9,52 +10,84 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-guard
 webhooks:
+  # Deletions and evictions of pods in namespaces that you have labelled, unless Kubernetes is moving a pod with a PVC.
   - name: pods.etcd-guard.io
+    failurePolicy: Fail
+    namespaceSelector:
+      matchExpressions:
+        - key: etcd-guard.io/protect
+          operator: In
+          values: ['enabled']
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values: [etcd-guard]
+    admissionReviewVersions: [v1]
     clientConfig:
-      # caBundle is written by etcd-guard, or by cert-manager.
       service:
         name: etcd-guard
         namespace: etcd-guard
         path: /validate
         port: 443
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 10
     rules:
       - apiGroups: ['']
         apiVersions: [v1]
         operations: [DELETE]
         resources: [pods]
         scope: Namespaced
-      # Evictions need their own rule, because the API server calls no webhook for the deletion that follows an
-      # eviction.
       - apiGroups: ['']
         apiVersions: [v1]
         operations: [CREATE]
         resources: [pods/eviction]
         scope: Namespaced
-    # No objectSelector: it would be matched against the Eviction, which has no labels.
+    matchConditions:
+      - name: not-terminating-already
+        expression: >-
+          request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp)
+      - name: looks-like-etcd
+        expression: >-
+          request.operation != 'DELETE' ||
+          (has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) ||
+          (oldObject.spec.containers + (has(oldObject.spec.initContainers) ? oldObject.spec.initContainers.filter(one,
+          has(one.restartPolicy) && one.restartPolicy == 'Always') : [])).exists(one,
+          one.name.contains('etcd') || (has(one.image) && one.image.contains('etcd')) ||
+          ((has(one.command) ? one.command : []) + (has(one.args) ? one.args : [])).exists(word, word.endsWith('etcd') ||
+          ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'].exists(part, word.contains(part))) ||
+          (has(one.env) && one.env.exists(variable, variable.name.startsWith('ETCD_'))) ||
+          (has(one.ports) && one.ports.exists(port, port.containerPort in [2379, 2380])))
+      - name: of-no-job
+        expression: >-
+          request.operation != 'DELETE' || !has(oldObject.metadata.ownerReferences) ||
+          !oldObject.metadata.ownerReferences.exists(owner, owner.kind == 'Job' && has(owner.controller) && owner.controller)
+      - name: not-healing
+        expression: >-
+          !(request.operation == 'DELETE' && has(request.userInfo.username) && request.userInfo.username in
+          ['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler'] &&
+          has(oldObject.spec.volumes) && oldObject.spec.volumes.exists(one, has(one.persistentVolumeClaim)))
+
+  # StatefulSet changes that delete several pods at once. They can fail open, because each pod is still checked.
+  - name: statefulsets.etcd-guard.io
+    failurePolicy: Ignore
     namespaceSelector:
       matchExpressions:
         - key: etcd-guard.io/protect
           operator: In
-          values: [enabled]
-        # Exclude etcd-guard's own pods, even if their namespace has the label.
+          values: ['enabled']
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
-    matchPolicy: Equivalent
-    failurePolicy: Fail
-    timeoutSeconds: 10
-    # An allowed deletion writes a reservation to the EtcdGuard's status. A dry run writes nothing.
-    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  # Checks StatefulSet changes that delete several pods at once. It can fail open, because the webhook above still
-  # checks the deletion of each pod.
-  - name: statefulsets.etcd-guard.io
     clientConfig:
       service:
         name: etcd-guard
         namespace: etcd-guard
         path: /statefulsets
         port: 443
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 5
     rules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -66,78 +99,107 @@ webhooks:
         operations: [UPDATE]
         resources: [statefulsets/scale]
         scope: Namespaced
+    matchConditions:
+      - name: takes-pods
+        expression: >-
+          request.operation == 'DELETE' ||
+          (has(object.spec.replicas) ? object.spec.replicas : 0) <
+          (has(oldObject.spec.replicas) ? oldObject.spec.replicas : 0) ||
+          (has(object.spec.ordinals) ? object.spec.ordinals.start : 0) !=
+          (has(oldObject.spec.ordinals) ? oldObject.spec.ordinals.start : 0) ||
+          (has(object.spec.updateStrategy) && has(object.spec.updateStrategy.type) &&
+          object.spec.updateStrategy.type == 'Recreate')
+      - name: looks-like-etcd
+        expression: >-
+          !has(oldObject.spec.template) ||
+          (has(oldObject.spec.template.metadata.labels) && oldObject.spec.template.metadata.labels.exists(key, oldObject.spec.template.metadata.labels[key].contains('etcd'))) ||
+          (oldObject.spec.template.spec.containers + (has(oldObject.spec.template.spec.initContainers) ? oldObject.spec.template.spec.initContainers.filter(one,
+          has(one.restartPolicy) && one.restartPolicy == 'Always') : [])).exists(one,
+          one.name.contains('etcd') || (has(one.image) && one.image.contains('etcd')) ||
+          ((has(one.command) ? one.command : []) + (has(one.args) ? one.args : [])).exists(word, word.endsWith('etcd') ||
+          ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'].exists(part, word.contains(part))) ||
+          (has(one.env) && one.env.exists(variable, variable.name.startsWith('ETCD_'))) ||
+          (has(one.ports) && one.ports.exists(port, port.containerPort in [2379, 2380])))
+
+  # Deletions of etcd's PVCs.
+  - name: claims.etcd-guard.io
+    failurePolicy: Fail
     namespaceSelector:
       matchExpressions:
         - key: etcd-guard.io/protect
           operator: In
-          values: [enabled]
+          values: ['enabled']
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
-    matchPolicy: Equivalent
-    failurePolicy: Ignore
-    timeoutSeconds: 5
-    # A denial creates an Event, except in a dry run.
-    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  # Checks the deletion of PVCs. It fails open, so that the PVCs of other workloads don't depend on etcd-guard. If a
-  # member's PVC is deleted while etcd-guard is down, the pod webhook later takes that into account.
-  - name: claims.etcd-guard.io
     clientConfig:
       service:
         name: etcd-guard
         namespace: etcd-guard
         path: /claims
         port: 443
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 10
     rules:
       - apiGroups: ['']
         apiVersions: [v1]
         operations: [DELETE]
         resources: [persistentvolumeclaims]
         scope: Namespaced
-    namespaceSelector:
-      matchExpressions:
-        - key: etcd-guard.io/protect
-          operator: In
-          values: [enabled]
-        - key: kubernetes.io/metadata.name
-          operator: NotIn
-          values: [etcd-guard]
-    matchPolicy: Equivalent
-    failurePolicy: Ignore
-    timeoutSeconds: 10
-    # An allowed deletion writes a reservation to the EtcdGuard's status. A dry run writes nothing.
-    sideEffects: NoneOnDryRun
-    admissionReviewVersions: [v1]
+    matchConditions:
+      - name: waits-for-guard
+        expression: >-
+          oldObject.metadata.name.contains('etcd') &&
+          !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
+          !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
+          oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
+          !(has(request.userInfo.username) && request.userInfo.username == 'system:serviceaccount:kube-system:namespace-controller')
+
   # Warns if an EtcdGuard or ExclusiveLock needs a component that is not installed, and denies a change that makes an
   # EtcdGuard invalid. It matches only these two kinds, so it needs no namespaceSelector.
   - name: advice.etcd-guard.io
+    failurePolicy: Ignore
+    admissionReviewVersions: [v1]
     clientConfig:
       service:
         name: etcd-guard
         namespace: etcd-guard
         path: /advice
         port: 443
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: 2
     rules:
       - apiGroups: [etcd-guard.io]
         apiVersions: [v1alpha1]
         operations: [CREATE, UPDATE]
         resources: [etcdguards, exclusivelocks]
         scope: Namespaced
-    matchPolicy: Equivalent
-    failurePolicy: Ignore
-    timeoutSeconds: 2
-    sideEffects: None
-    admissionReviewVersions: [v1]
-  # The webhooks for pods, StatefulSets and PVCs again, for namespaces that auto-protect has labelled. They fail open,
-  # because the owners of these namespaces did not ask for protection. components/fail-for-etcd changes that.
+
+  # The webhooks for pods, StatefulSets and PVCs again, for namespaces that auto-protect has labelled. Their owners did
+  # not ask for protection, so by default only the requests about etcd fail closed.
   - name: pods.auto.etcd-guard.io
+    failurePolicy: Fail
+    namespaceSelector:
+      matchExpressions:
+        - key: etcd-guard.io/protect
+          operator: In
+          values: [auto]
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values: [etcd-guard]
+    admissionReviewVersions: [v1]
     clientConfig:
       service:
         name: etcd-guard
         namespace: etcd-guard
         path: /validate
         port: 443
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 10
     rules:
       - apiGroups: ['']
         apiVersions: [v1]
@@ -149,6 +211,57 @@ webhooks:
         operations: [CREATE]
         resources: [pods/eviction]
         scope: Namespaced
+    matchConditions:
+      - name: not-terminating-already
+        expression: >-
+          request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp)
+      - name: looks-like-etcd
+        expression: >-
+          request.operation != 'DELETE' ||
+          (has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) ||
+          (oldObject.spec.containers + (has(oldObject.spec.initContainers) ? oldObject.spec.initContainers.filter(one,
+          has(one.restartPolicy) && one.restartPolicy == 'Always') : [])).exists(one,
+          one.name.contains('etcd') || (has(one.image) && one.image.contains('etcd')) ||
+          ((has(one.command) ? one.command : []) + (has(one.args) ? one.args : [])).exists(word, word.endsWith('etcd') ||
+          ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'].exists(part, word.contains(part))) ||
+          (has(one.env) && one.env.exists(variable, variable.name.startsWith('ETCD_'))) ||
+          (has(one.ports) && one.ports.exists(port, port.containerPort in [2379, 2380])))
+      - name: of-no-job
+        expression: >-
+          request.operation != 'DELETE' || !has(oldObject.metadata.ownerReferences) ||
+          !oldObject.metadata.ownerReferences.exists(owner, owner.kind == 'Job' && has(owner.controller) && owner.controller)
+      - name: waits-for-guard
+        expression: >-
+          request.operation != 'DELETE' ? (has(request.name) && request.name.contains('etcd')) :
+          !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
+          !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
+          oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
+          !(has(request.userInfo.username) && request.userInfo.username in
+          ['system:serviceaccount:kube-system:namespace-controller', 'system:serviceaccount:kube-system:pod-garbage-collector']) &&
+          !(has(request.userInfo.username) && request.userInfo.username in
+          ['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler'] &&
+          has(oldObject.spec.volumes) && oldObject.spec.volumes.exists(one, has(one.persistentVolumeClaim))) &&
+          has(oldObject.status) &&
+          (!(has(request.userInfo.username) && request.userInfo.username in
+          ['system:serviceaccount:kube-system:node-controller', 'system:kube-controller-manager']) ||
+          (has(oldObject.status.conditions) && oldObject.status.conditions.exists(one,
+          has(one.type) && one.type == 'Ready' && has(one.status) && one.status == 'True'))) &&
+          ((has(oldObject.status.containerStatuses) ? oldObject.status.containerStatuses : []) +
+          (has(oldObject.status.initContainerStatuses) ? oldObject.status.initContainerStatuses : [])).exists(one,
+          has(one.state) && has(one.state.running)) &&
+          (!has(oldObject.metadata.ownerReferences) ||
+          !oldObject.metadata.ownerReferences.exists(owner, owner.kind == 'Job' && has(owner.controller) && owner.controller)) &&
+          ((has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) ||
+          (oldObject.spec.containers + (has(oldObject.spec.initContainers) ? oldObject.spec.initContainers.filter(one,
+          has(one.restartPolicy) && one.restartPolicy == 'Always') : [])).exists(one,
+          one.name.contains('etcd') || (has(one.image) && one.image.contains('etcd')) ||
+          ((has(one.command) ? one.command : []) + (has(one.args) ? one.args : [])).exists(word, word.endsWith('etcd') ||
+          ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'].exists(part, word.contains(part))) ||
+          (has(one.env) && one.env.exists(variable, variable.name.startsWith('ETCD_'))) ||
+          (has(one.ports) && one.ports.exists(port, port.containerPort in [2379, 2380]))))
+
+  - name: statefulsets.auto.etcd-guard.io
+    failurePolicy: Ignore
     namespaceSelector:
       matchExpressions:
         - key: etcd-guard.io/protect
@@ -157,18 +270,16 @@ webhooks:
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
-    matchPolicy: Equivalent
-    failurePolicy: Ignore
-    timeoutSeconds: 10
-    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  - name: statefulsets.auto.etcd-guard.io
     clientConfig:
       service:
         name: etcd-guard
         namespace: etcd-guard
         path: /statefulsets
         port: 443
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 5
     rules:
       - apiGroups: [apps]
         apiVersions: [v1]
@@ -180,6 +291,30 @@ webhooks:
         operations: [UPDATE]
         resources: [statefulsets/scale]
         scope: Namespaced
+    matchConditions:
+      - name: takes-pods
+        expression: >-
+          request.operation == 'DELETE' ||
+          (has(object.spec.replicas) ? object.spec.replicas : 0) <
+          (has(oldObject.spec.replicas) ? oldObject.spec.replicas : 0) ||
+          (has(object.spec.ordinals) ? object.spec.ordinals.start : 0) !=
+          (has(oldObject.spec.ordinals) ? oldObject.spec.ordinals.start : 0) ||
+          (has(object.spec.updateStrategy) && has(object.spec.updateStrategy.type) &&
+          object.spec.updateStrategy.type == 'Recreate')
+      - name: looks-like-etcd
+        expression: >-
+          !has(oldObject.spec.template) ||
+          (has(oldObject.spec.template.metadata.labels) && oldObject.spec.template.metadata.labels.exists(key, oldObject.spec.template.metadata.labels[key].contains('etcd'))) ||
+          (oldObject.spec.template.spec.containers + (has(oldObject.spec.template.spec.initContainers) ? oldObject.spec.template.spec.initContainers.filter(one,
+          has(one.restartPolicy) && one.restartPolicy == 'Always') : [])).exists(one,
+          one.name.contains('etcd') || (has(one.image) && one.image.contains('etcd')) ||
+          ((has(one.command) ? one.command : []) + (has(one.args) ? one.args : [])).exists(word, word.endsWith('etcd') ||
+          ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'].exists(part, word.contains(part))) ||
+          (has(one.env) && one.env.exists(variable, variable.name.startsWith('ETCD_'))) ||
+          (has(one.ports) && one.ports.exists(port, port.containerPort in [2379, 2380])))
+
+  - name: claims.auto.etcd-guard.io
+    failurePolicy: Fail
     namespaceSelector:
       matchExpressions:
         - key: etcd-guard.io/protect
@@ -188,24 +323,34 @@ webhooks:
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
-    matchPolicy: Equivalent
-    failurePolicy: Ignore
-    timeoutSeconds: 5
-    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  - name: claims.auto.etcd-guard.io
     clientConfig:
       service:
         name: etcd-guard
         namespace: etcd-guard
         path: /claims
         port: 443
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 10
     rules:
       - apiGroups: ['']
         apiVersions: [v1]
         operations: [DELETE]
         resources: [persistentvolumeclaims]
         scope: Namespaced
+    matchConditions:
+      - name: waits-for-guard
+        expression: >-
+          oldObject.metadata.name.contains('etcd') &&
+          !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
+          !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
+          oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
+          !(has(request.userInfo.username) && request.userInfo.username == 'system:serviceaccount:kube-system:namespace-controller')
+
+  # The requests about pods and PVCs that the webhooks above leave out. By default, they fail open.
+  - name: other-pods.auto.etcd-guard.io
+    failurePolicy: Ignore
     namespaceSelector:
       matchExpressions:
         - key: etcd-guard.io/protect
@@ -214,8 +359,198 @@ webhooks:
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
-    matchPolicy: Equivalent
-    failurePolicy: Ignore
-    timeoutSeconds: 10
-    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: etcd-guard
+        namespace: etcd-guard
+        path: /validate
+        port: 443
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 10
+    rules:
+      - apiGroups: ['']
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [pods]
+        scope: Namespaced
+      - apiGroups: ['']
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods/eviction]
+        scope: Namespaced
+    matchConditions:
+      - name: not-terminating-already
+        expression: >-
+          request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp)
+      - name: looks-like-etcd
+        expression: >-
+          request.operation != 'DELETE' ||
+          (has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) ||
+          (oldObject.spec.containers + (has(oldObject.spec.initContainers) ? oldObject.spec.initContainers.filter(one,
+          has(one.restartPolicy) && one.restartPolicy == 'Always') : [])).exists(one,
+          one.name.contains('etcd') || (has(one.image) && one.image.contains('etcd')) ||
+          ((has(one.command) ? one.command : []) + (has(one.args) ? one.args : [])).exists(word, word.endsWith('etcd') ||
+          ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'].exists(part, word.contains(part))) ||
+          (has(one.env) && one.env.exists(variable, variable.name.startsWith('ETCD_'))) ||
+          (has(one.ports) && one.ports.exists(port, port.containerPort in [2379, 2380])))
+      - name: of-no-job
+        expression: >-
+          request.operation != 'DELETE' || !has(oldObject.metadata.ownerReferences) ||
+          !oldObject.metadata.ownerReferences.exists(owner, owner.kind == 'Job' && has(owner.controller) && owner.controller)
+      - name: need-not-wait-for-guard
+        expression: >-
+          !(request.operation != 'DELETE' ? (has(request.name) && request.name.contains('etcd')) :
+          !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
+          !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
+          oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
+          !(has(request.userInfo.username) && request.userInfo.username in
+          ['system:serviceaccount:kube-system:namespace-controller', 'system:serviceaccount:kube-system:pod-garbage-collector']) &&
+          !(has(request.userInfo.username) && request.userInfo.username in
+          ['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler'] &&
+          has(oldObject.spec.volumes) && oldObject.spec.volumes.exists(one, has(one.persistentVolumeClaim))) &&
+          has(oldObject.status) &&
+          (!(has(request.userInfo.username) && request.userInfo.username in
+          ['system:serviceaccount:kube-system:node-controller', 'system:kube-controller-manager']) ||
+          (has(oldObject.status.conditions) && oldObject.status.conditions.exists(one,
+          has(one.type) && one.type == 'Ready' && has(one.status) && one.status == 'True'))) &&
+          ((has(oldObject.status.containerStatuses) ? oldObject.status.containerStatuses : []) +
+          (has(oldObject.status.initContainerStatuses) ? oldObject.status.initContainerStatuses : [])).exists(one,
+          has(one.state) && has(one.state.running)) &&
+          (!has(oldObject.metadata.ownerReferences) ||
+          !oldObject.metadata.ownerReferences.exists(owner, owner.kind == 'Job' && has(owner.controller) && owner.controller)) &&
+          ((has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) ||
+          (oldObject.spec.containers + (has(oldObject.spec.initContainers) ? oldObject.spec.initContainers.filter(one,
+          has(one.restartPolicy) && one.restartPolicy == 'Always') : [])).exists(one,
+          one.name.contains('etcd') || (has(one.image) && one.image.contains('etcd')) ||
+          ((has(one.command) ? one.command : []) + (has(one.args) ? one.args : [])).exists(word, word.endsWith('etcd') ||
+          ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'].exists(part, word.contains(part))) ||
+          (has(one.env) && one.env.exists(variable, variable.name.startsWith('ETCD_'))) ||
+          (has(one.ports) && one.ports.exists(port, port.containerPort in [2379, 2380])))))
+
+  - name: other-claims.auto.etcd-guard.io
+    failurePolicy: Ignore
+    namespaceSelector:
+      matchExpressions:
+        - key: etcd-guard.io/protect
+          operator: In
+          values: [auto]
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values: [etcd-guard]
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: etcd-guard
+        namespace: etcd-guard
+        path: /claims
+        port: 443
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 10
+    rules:
+      - apiGroups: ['']
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [persistentvolumeclaims]
+        scope: Namespaced
+    matchConditions:
+      - name: need-not-wait-for-guard
+        expression: >-
+          !(oldObject.metadata.name.contains('etcd') &&
+          !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
+          !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
+          oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
+          !(has(request.userInfo.username) && request.userInfo.username == 'system:serviceaccount:kube-system:namespace-controller'))
+
+  - name: other-pods.etcd-guard.io
+    failurePolicy: Ignore
+    namespaceSelector:
+      matchExpressions:
+        - key: etcd-guard.io/protect
+          operator: In
+          values: ['enabled']
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values: [etcd-guard]
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: etcd-guard
+        namespace: etcd-guard
+        path: /validate
+        port: 443
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 10
+    rules:
+      - apiGroups: ['']
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [pods]
+        scope: Namespaced
+      - apiGroups: ['']
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [pods/eviction]
+        scope: Namespaced
+    matchConditions:
+      - name: not-terminating-already
+        expression: >-
+          request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp)
+      - name: looks-like-etcd
+        expression: >-
+          request.operation != 'DELETE' ||
+          (has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) ||
+          (oldObject.spec.containers + (has(oldObject.spec.initContainers) ? oldObject.spec.initContainers.filter(one,
+          has(one.restartPolicy) && one.restartPolicy == 'Always') : [])).exists(one,
+          one.name.contains('etcd') || (has(one.image) && one.image.contains('etcd')) ||
+          ((has(one.command) ? one.command : []) + (has(one.args) ? one.args : [])).exists(word, word.endsWith('etcd') ||
+          ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'].exists(part, word.contains(part))) ||
+          (has(one.env) && one.env.exists(variable, variable.name.startsWith('ETCD_'))) ||
+          (has(one.ports) && one.ports.exists(port, port.containerPort in [2379, 2380])))
+      - name: of-no-job
+        expression: >-
+          request.operation != 'DELETE' || !has(oldObject.metadata.ownerReferences) ||
+          !oldObject.metadata.ownerReferences.exists(owner, owner.kind == 'Job' && has(owner.controller) && owner.controller)
+      - name: healing
+        expression: >-
+          request.operation == 'DELETE' && has(request.userInfo.username) && request.userInfo.username in
+          ['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler'] &&
+          has(oldObject.spec.volumes) && oldObject.spec.volumes.exists(one, has(one.persistentVolumeClaim))
+
+  - name: other-claims.etcd-guard.io
+    failurePolicy: Ignore
+    namespaceSelector:
+      matchExpressions:
+        - key: etcd-guard.io/protect
+          operator: In
+          values: ['enabled']
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values: [etcd-guard]
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: etcd-guard
+        namespace: etcd-guard
+        path: /claims
+        port: 443
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 10
+    rules:
+      - apiGroups: ['']
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [persistentvolumeclaims]
+        scope: Namespaced
+    matchConditions:
+      - name: need-not-wait-for-guard
+        expression: >-
+          !(oldObject.metadata.name.contains('etcd') &&
+          !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
+          !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
+          oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
+          !(has(request.userInfo.username) && request.userInfo.username == 'system:serviceaccount:kube-system:namespace-controller'))

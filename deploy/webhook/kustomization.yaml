@@ -1,9 +1,6 @@
-# kubectl apply -k deploy/webhook
+# The installation, as the chart renders it without values. deploy and the overlays build on it.
 #
-# For Kubernetes 1.25 and newer. With an older version, or with kubectl before 1.21, use deploy/overlays/webhook/legacy.
-# Kubernetes 1.25 does not know unhealthyPodEvictionPolicy, so run: kubectl apply --validate=warn -k deploy/webhook
-#
-# This file uses only fields that kustomize 2.0 supports, which is the version in kubectl 1.14 to 1.20.
+# Change 10-crd.yaml here, and the other manifests in deploy/chart/templates. Then run `npm run chart`.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -14,6 +11,8 @@ resources:
   - 40-deployment.yaml
   - 50-network-policy.yaml
   - 60-webhook.yaml
+  - 70-auto-protect.yaml
+  - 80-deletion-protection.yaml
 images:
   # To pull the image from your own registry, see deploy/components/private-registry.
   - name: etcd-guard

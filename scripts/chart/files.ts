@@ -1,128 +1,84 @@
+import { execa } from 'execa';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { stringify } from 'yaml';
-import packageJson from '../../package.json' with { type: 'json' };
 import { formatFile } from '../format.ts';
-import { replaceBetween, renderTable } from '../monitoring/tables.ts';
-import { hideOverriddenParts } from './audit-mode.ts';
-import { merge } from './merge.ts';
-import { resolveValues, type ResolvedValue } from './places.ts';
-import { listComponents, readPurpose, renderSamples, type Objects } from './samples.ts';
-import { hasSwitch, TemplateWriter } from './template.ts';
-import { componentValue, COMPONENT_VALUES, put, VALUES, type Schema } from './values.ts';
 
 /** The chart's directory, relative to the repository's root. */
 export const CHART = 'deploy/chart';
-const TEMPLATES = `${CHART}/templates`;
+const BASE = 'deploy/webhook';
 
-/** Generates the chart from deploy/webhook and its components. Returns the content of each file by its path. */
-export async function generateFiles(root: string, kubectl: string): Promise<ReadonlyMap<string, string>> {
-  const all = await renderSamples(root, kubectl);
-  const values = await listValues(root, all[0]?.value ?? {});
-  return new Map([...renderTemplates(all, values), ...(await generateValueFiles(root, values))]);
+/** The generated files that the chart includes, and where each is copied from. */
+const COPIES = {
+  [`${CHART}/files/etcdguard-crd.yaml`]: `${BASE}/10-crd.yaml`,
+  [`${CHART}/files/exclusivelock-crd.yaml`]: `${BASE}/components/exclusive-locks/crd.yaml`,
+  [`${CHART}/files/prometheus-rule.yaml`]: `${BASE}/components/monitoring/prometheus-rule.yaml`,
+  [`${CHART}/files/dashboard.json`]: `${BASE}/components/dashboard/etcd-guard.json`,
+};
+
+interface Rendering {
+  /** The chart values, as arguments of `--set`. */
+  readonly values: readonly string[];
+  /** Matches the paths of the templates that this rendering is for. */
+  readonly templates: RegExp;
+  /** The directory that gets a file for each template, at the template's path. */
+  readonly directory: string;
 }
 
-/** Lists all chart values. Their defaults come from `plain`, the manifests rendered without any component. */
-export async function listValues(root: string, plain: Objects): Promise<readonly ResolvedValue[]> {
-  const switches = (await listComponents(root)).filter(hasSwitch);
-  return [
-    ...resolveValues(VALUES, plain),
-    ...(await Promise.all(switches.map((name) => resolveChartValues(root, name)))).flat(),
-  ];
+const RENDERINGS: readonly Rendering[] = [
+  { values: [], templates: /^\d\d-/, directory: BASE },
+  {
+    values: [
+      'autoProtect.secrets=true',
+      'exclusiveLocks.enabled=true',
+      'flowControl.enabled=true',
+      'injection.enabled=true',
+      'monitoring.enabled=true',
+      'roleFloor.enabled=true',
+    ],
+    templates: /^components\//,
+    directory: BASE,
+  },
+  {
+    values: ['certificate.source=cert-manager'],
+    templates: /^certificate\.yaml$/,
+    directory: 'deploy/overlays/webhook/cert-manager',
+  },
+];
+
+/** Returns the content of the chart's directory `files`, by path. */
+export async function copyIntoChart(root: string): Promise<ReadonlyMap<string, string>> {
+  const copies = Object.entries(COPIES).map(async ([path, source]) => {
+    const text = await readFile(join(root, source), 'utf8');
+    return [path, path.endsWith('.json') ? text : `# Copied by \`npm run chart\` from ${source}.\n\n${text}`] as const;
+  });
+  return new Map(await Promise.all(copies));
 }
 
-/** Generates all files but the templates. */
-export async function generateValueFiles(
-  root: string,
-  values: readonly ResolvedValue[],
-): Promise<ReadonlyMap<string, string>> {
-  const readme = await readFile(join(root, CHART, 'README.md'), 'utf8');
-  const chart = await readFile(join(root, CHART, 'Chart.yaml'), 'utf8');
-  return new Map([
-    await formatFile(`${CHART}/values.yaml`, renderValuesYaml(values)),
-    await formatFile(`${CHART}/values.schema.json`, JSON.stringify(buildSchema(values))),
-    [`${CHART}/README.md`, replaceBetween(readme, 'values', renderValuesTable(values))],
-    [`${CHART}/Chart.yaml`, chart.replaceAll(/^((?:appV|v)ersion: ).*$/gm, `$1${packageJson.version}`)],
-  ]);
+/** Renders the chart into the manifests for kustomize. Returns the content of each file by its path. */
+export async function renderManifests(root: string, helm: string): Promise<ReadonlyMap<string, string>> {
+  const files = await Promise.all(RENDERINGS.map((rendering) => render(root, helm, rendering)));
+  return new Map(files.flat());
 }
 
-/** Returns the chart values of one component: its switch and its settings. */
-async function resolveChartValues(root: string, component: string): Promise<readonly ResolvedValue[]> {
-  const own = componentValue(component, await readPurpose(root, component));
-  const [group = ''] = own.name.split('.');
-  const others = COMPONENT_VALUES.filter(({ name }) => name.startsWith(`${group}.`));
-  return [{ ...own, defaultValue: false }, ...resolveValues(others, {})];
+async function render(root: string, helm: string, { values, templates, directory }: Rendering) {
+  const flags = ['--namespace=default', '--kube-version=1.30.0', ...values.map((value) => `--set=${value}`)];
+  const { stdout } = await execa(helm, ['template', 'etcd-guard', join(root, CHART), ...flags]);
+  // Helm sorts the objects by kind, and names each one's template in its first line.
+  const objects = `${stdout}\n`.split(/^---\n# Source: etcd-guard\/templates\//m).map((text) => {
+    const [template = '', ...lines] = text.split('\n');
+    return { template, text: removeHelmLabels(lines.join('\n')) };
+  });
+  const wanted = objects.filter(({ template }) => templates.test(template));
+  const files = [...Map.groupBy(wanted, ({ template }) => template)].map(([template, parts]) => {
+    const header = `# Rendered by \`npm run chart\` from ${CHART}/templates/${template}.\n\n`;
+    return formatFile(`${directory}/${template}`, header + parts.map(({ text }) => text).join('---\n'));
+  });
+  return Promise.all(files);
 }
 
-/** Renders one template file for each kind of object. */
-function renderTemplates(
-  all: Awaited<ReturnType<typeof renderSamples>>,
-  values: readonly ResolvedValue[],
-): ReadonlyMap<string, string> {
-  const writer = new TemplateWriter(values);
-  const tree = merge(hideOverriddenParts(all));
-  const files = new Map<string, string>();
-  for (const part of tree.kind === 'map' ? tree.parts : []) {
-    const [kind = ''] = part.key.split('/');
-    const file = `${TEMPLATES}/${kind.toLowerCase()}.yaml`;
-    const head = '{{- /* Generated by `npm run chart` from deploy/webhook. Do not edit. */}}\n';
-    files.set(file, `${files.get(file) ?? head}${writer.writeObject(part)}`);
-  }
-  return files;
-}
-
-/** Renders values.yaml, with each value's description as a comment. Values with the same prefix share one map. */
-function renderValuesYaml(values: readonly ResolvedValue[]): string {
-  const lines = ['# Generated by `npm run chart` from scripts/chart/values.ts and deploy/webhook.'];
-  let group = '';
-  for (const { name, description, defaultValue } of values) {
-    const [first = '', second] = name.split('.');
-    if (first !== group) lines.push('');
-    if (second !== undefined && first !== group) lines.push(`${first}:`);
-    group = first;
-    const pad = second === undefined ? '' : '  ';
-    const text = `# ${description}\n${stringify({ [second ?? first]: defaultValue }).trimEnd()}`;
-    lines.push(...text.split('\n').map((line) => `${pad}${line}`));
-  }
-  return lines.join('\n');
-}
-
-/** The values that the chart's README lists. `helm show values` describes all of them. */
-const MAIN_VALUES = /^(?:mode|image\.(?:repository|tag)|imagePullSecrets|autoProtect\..+|monitoring\..+)$/;
-
-function renderValuesTable(values: readonly ResolvedValue[]): string {
-  return renderTable(
-    ['value', 'default', 'what it is for'],
-    values
-      .filter(({ name }) => MAIN_VALUES.test(name))
-      .map(({ name, description, defaultValue }) => [
-        `\`${name}\``,
-        `\`${JSON.stringify(defaultValue)}\``,
-        description,
-      ]),
-  );
-}
-
-/** Builds the schema that Helm validates values against, so that a misspelt value is rejected. */
-function buildSchema(values: readonly ResolvedValue[]): unknown {
-  const root: Record<string, unknown> = {};
-  for (const { name, description, schema } of values) {
-    const path = name.replaceAll('.', '.properties.');
-    const described: Schema & { description: string } = { description, ...schema };
-    put(root, `properties.${path}`, described);
-    const [group = '', second] = name.split('.');
-    if (second === undefined) continue;
-    put(root, `properties.${group}.type`, 'object');
-    put(root, `properties.${group}.additionalProperties`, false);
-  }
-  // Helm adds `global` when this chart is a subchart.
-  put(root, 'properties.global', { type: 'object' });
-  // The parent chart's `condition: etcd-guard.enabled` reads this value.
-  put(root, 'properties.enabled', { type: 'boolean' });
-  return {
-    $schema: 'http://json-schema.org/draft-07/schema#',
-    type: 'object',
-    additionalProperties: false,
-    ...root,
-  };
+/** Edits the text instead of parsing it, which keeps the line breaks of CEL expressions. */
+function removeHelmLabels(text: string): string {
+  return text
+    .replaceAll(/^ +(?:helm\.sh\/chart: .*|app\.kubernetes\.io\/managed-by: Helm)?\n/gm, '')
+    .replace(/^ {2}labels:\n(?! {4})/m, '');
 }

@@ -1,13 +1,5 @@
-# A self-signed CA issues the serving certificate. The API server therefore trusts a renewed certificate at once, and
-# the caBundle changes only when the CA does.
-apiVersion: cert-manager.io/v1
-kind: Issuer
-metadata:
-  name: self-signed
-  namespace: etcd-guard
-spec:
-  selfSigned: {}
----
+# Rendered by `npm run chart` from deploy/chart/templates/certificate.yaml.
+
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -26,15 +18,6 @@ spec:
   issuerRef:
     name: self-signed
     kind: Issuer
----
-apiVersion: cert-manager.io/v1
-kind: Issuer
-metadata:
-  name: etcd-guard-ca
-  namespace: etcd-guard
-spec:
-  ca:
-    secretName: etcd-guard-ca
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
@@ -56,3 +39,23 @@ spec:
   issuerRef:
     name: etcd-guard-ca
     kind: Issuer
+
+---
+# A self-signed CA issues the serving certificate. The API server therefore trusts a renewed certificate at once, and
+# the caBundle changes only when the CA does.
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: self-signed
+  namespace: etcd-guard
+spec:
+  selfSigned: {}
+---
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: etcd-guard-ca
+  namespace: etcd-guard
+spec:
+  ca:
+    secretName: etcd-guard-ca

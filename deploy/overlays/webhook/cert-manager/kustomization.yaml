@@ -7,7 +7,13 @@ resources:
 components:
   - ../../../webhook/components/given-certificate
 patches:
-  - path: webhook.yaml
-    target:
+  # The label lets deploy/components/cert-manager-ca annotate the configurations that your components add.
+  - patch: |
+      apiVersion: admissionregistration.k8s.io/v1
       kind: ValidatingWebhookConfiguration
-      name: etcd-guard
+      metadata:
+        name: etcd-guard
+        labels:
+          etcd-guard.io/ca: cert-manager
+        annotations:
+          cert-manager.io/inject-ca-from: etcd-guard/etcd-guard

@@ -1,3 +1,5 @@
+# Rendered by `npm run chart` from deploy/chart/templates/components/auto-protect-secrets/rbac.yaml.
+
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

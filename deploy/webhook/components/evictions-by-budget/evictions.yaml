@@ -7,6 +7,11 @@
   value: pods/eviction
 - op: remove
   path: /webhooks/0/rules/1
+- op: test
+  path: /webhooks/9/name
+  value: other-pods.etcd-guard.io
+- op: remove
+  path: /webhooks/9/rules/1
 - op: add
   path: /webhooks/-
   value:

@@ -1,3 +1,5 @@
+# Rendered by `npm run chart` from deploy/chart/templates/components/exclusive-locks/rbac.yaml.
+
 # The permissions that ExclusiveLocks need.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -25,6 +27,18 @@ rules:
     verbs: [get, list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: etcd-guard-locks-webhook
+rules:
+  # get: check that the caBundle matches etcd-guard's certificate, and read the webhook's rules for the status of locks.
+  # list, watch, patch: correct the caBundle as soon as it changes.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingwebhookconfigurations]
+    resourceNames: [etcd-guard-locks]
+    verbs: [get, list, watch, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: etcd-guard-locks
@@ -36,18 +50,6 @@ subjects:
   - kind: ServiceAccount
     name: etcd-guard
     namespace: etcd-guard
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: etcd-guard-locks-webhook
-rules:
-  # get: check that the caBundle matches etcd-guard's certificate, and read the webhook's rules for the status of locks.
-  # list, watch, patch: correct the caBundle as soon as it changes.
-  - apiGroups: [admissionregistration.k8s.io]
-    resources: [validatingwebhookconfigurations]
-    resourceNames: [etcd-guard-locks]
-    verbs: [get, list, watch, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

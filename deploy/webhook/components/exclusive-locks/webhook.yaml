@@ -1,3 +1,5 @@
+# Rendered by `npm run chart` from deploy/chart/templates/components/exclusive-locks/webhook.yaml.
+
 # While etcd-guard is down, the resources listed here can't be changed in namespaces labelled etcd-guard.io/lock:
 # enabled, even if no lock selects them. The following command ends that, and disables all locks:
 # kubectl delete validatingwebhookconfiguration etcd-guard-locks
@@ -9,8 +11,8 @@ metadata:
     app.kubernetes.io/name: etcd-guard
 webhooks:
   - name: locks.etcd-guard.io
+    admissionReviewVersions: [v1]
     clientConfig:
-      # etcd-guard writes the caBundle. With cert-manager, annotate this object as overlays/webhook/cert-manager does.
       service:
         name: etcd-guard
         namespace: etcd-guard
@@ -58,16 +60,49 @@ webhooks:
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
+    # Some requests are always allowed, whatever the locks say (docs/protect/locks.md#always-allowed). Each condition
+    # excludes one kind that would otherwise hang while etcd-guard is down. A test compares the conditions with
+    # etcd-guard's own list.
+    matchConditions:
+      - name: last-delete
+        expression: >-
+          request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp) ||
+          !(request.userInfo.username in ['system:serviceaccount:kube-system:pod-garbage-collector', 'system:kube-controller-manager'] ||
+          (request.userInfo.username.startsWith('system:node:') && 'system:nodes' in request.userInfo.groups))
+      - name: mirror
+        expression: >-
+          request.operation != 'CREATE' || request.resource.resource != 'pods' || has(request.subResource) ||
+          !(request.userInfo.username.startsWith('system:node:') && 'system:nodes' in request.userInfo.groups)
+      - name: garbage
+        expression: >-
+          request.operation != 'DELETE' || !has(oldObject.metadata.ownerReferences) ||
+          !(request.userInfo.username in ['system:serviceaccount:kube-system:generic-garbage-collector', 'system:kube-controller-manager'])
+      - name: namespace
+        expression: >-
+          request.operation != 'DELETE' ||
+          !(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller', 'system:kube-controller-manager'])
+      - name: volume
+        expression: >-
+          request.operation != 'UPDATE' || request.resource.resource != 'persistentvolumeclaims' ||
+          (has(object.metadata.labels) ? object.metadata.labels : {}) != (has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}) ||
+          !(request.userInfo.username in ['system:serviceaccount:kube-system:persistent-volume-binder', 'system:kube-controller-manager',
+          'system:kube-scheduler'])
+      - name: finalizers
+        expression: >-
+          request.operation != 'UPDATE' || has(request.subResource) || !has(oldObject.metadata.deletionTimestamp) ||
+          (has(object.metadata.labels) ? object.metadata.labels : {}) != (has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}) ||
+          !(request.userInfo.username in ['system:kube-controller-manager', 'system:kube-scheduler'] ||
+          request.userInfo.username.startsWith('system:serviceaccount:kube-system:'))
     # The same object can be written in several API groups and versions.
     matchPolicy: Equivalent
     failurePolicy: Fail
     timeoutSeconds: 10
     # A denial is counted in the lock's status. A dry run writes nothing.
     sideEffects: NoneOnDryRun
-    admissionReviewVersions: [v1]
   # Status updates fail open, so that kubelets and controllers can keep reporting while etcd-guard is down. During that
   # time, users can write the status too.
   - name: status.locks.etcd-guard.io
+    admissionReviewVersions: [v1]
     clientConfig:
       service:
         name: etcd-guard
@@ -97,4 +132,3 @@ webhooks:
     failurePolicy: Ignore
     timeoutSeconds: 2
     sideEffects: NoneOnDryRun
-    admissionReviewVersions: [v1]

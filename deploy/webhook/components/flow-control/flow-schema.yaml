@@ -1,23 +1,5 @@
-# A separate priority level instead of workload-high. A deletion holds its seat in that level while it waits for
-# etcd-guard, so many deletions at once could leave no seat for the reads that etcd-guard needs in order to respond.
-apiVersion: flowcontrol.apiserver.k8s.io/v1
-kind: PriorityLevelConfiguration
-metadata:
-  name: etcd-guard
-spec:
-  type: Limited
-  limited:
-    # About 4 % of all seats (23 of the default 600). Other levels can't borrow them.
-    nominalConcurrencyShares: 10
-    lendablePercent: 0
-    limitResponse:
-      type: Queue
-      queuing:
-        # etcd-guard is the only user of this level, so one queue is enough.
-        queues: 1
-        handSize: 1
-        queueLengthLimit: 500
----
+# Rendered by `npm run chart` from deploy/chart/templates/components/flow-control/flow-schema.yaml.
+
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:
@@ -42,3 +24,24 @@ spec:
       nonResourceRules:
         - verbs: ['*']
           nonResourceURLs: ['*']
+
+---
+# A separate priority level instead of workload-high. A deletion holds its seat in that level while it waits for
+# etcd-guard, so many deletions at once could leave no seat for the reads that etcd-guard needs in order to respond.
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: PriorityLevelConfiguration
+metadata:
+  name: etcd-guard
+spec:
+  type: Limited
+  limited:
+    # About 4 % of all seats (23 of the default 600). Other levels can't borrow them.
+    nominalConcurrencyShares: 10
+    lendablePercent: 0
+    limitResponse:
+      type: Queue
+      queuing:
+        # etcd-guard is the only user of this level, so one queue is enough.
+        queues: 1
+        handSize: 1
+        queueLengthLimit: 500

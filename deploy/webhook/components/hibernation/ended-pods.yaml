@@ -1,9 +1,6 @@
 - op: test
   path: /webhooks/0/name
   value: pods.etcd-guard.io
-- op: test
-  path: /webhooks/4/name
-  value: pods.auto.etcd-guard.io
 - op: add
   path: /webhooks/0/matchConditions/-
   value: &ended
@@ -12,7 +9,21 @@
       request.operation != 'DELETE' ||
       request.userInfo.username != 'system:serviceaccount:kube-system:pod-garbage-collector' ||
       !has(oldObject.status.phase) || !(oldObject.status.phase in ['Failed', 'Succeeded'])
-# The same condition for namespaces labelled etcd-guard.io/protect: auto.
+- op: test
+  path: /webhooks/4/name
+  value: pods.auto.etcd-guard.io
 - op: add
   path: /webhooks/4/matchConditions/-
+  value: *ended
+- op: test
+  path: /webhooks/7/name
+  value: other-pods.auto.etcd-guard.io
+- op: add
+  path: /webhooks/7/matchConditions/-
+  value: *ended
+- op: test
+  path: /webhooks/9/name
+  value: other-pods.etcd-guard.io
+- op: add
+  path: /webhooks/9/matchConditions/-
   value: *ended

@@ -1,16 +1,11 @@
-# Kubernetes 1.30 and newer: lets the pod garbage collector delete terminated pods without calling etcd-guard, for
-# clusters that are shut down with all their nodes. Without this component, terminated pods that etcd-guard checks
-# remain for as long as etcd-guard is down.
+# Lets the pod garbage collector delete terminated pods without calling etcd-guard, for clusters that are shut down with
+# all their nodes. Without this component, terminated pods that etcd-guard checks can remain for as long as etcd-guard
+# is down.
 #
 # The risk: if a Node object is deleted by mistake, the collector marks that node's pods as Failed and deletes them,
 # although the machine still runs. etcd-guard does not check those deletions, even for etcd members.
-#
-# This component includes match-conditions. If you also list match-conditions, list this component after it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
-components:
-  # Creates the lists of conditions that the patch appends to.
-  - ../match-conditions
 patches:
   - path: ended-pods.yaml
     target:

@@ -12,22 +12,6 @@ patches:
     target:
       kind: Deployment
       name: etcd-guard
-  - patch: |
-      apiVersion: apps/v1
-      kind: Deployment
-      metadata:
-        name: etcd-guard
-      spec:
-        template:
-          spec:
-            containers:
-              - name: etcd-guard
-                env:
-                  - name: SERVICE_LISTEN
-                    $patch: delete
-    target:
-      kind: Deployment
-      name: etcd-guard
   - path: namespace.yaml
     target:
       kind: Namespace

@@ -5,6 +5,8 @@ kind: Component
 resources:
   - rbac.yaml
   - webhook.yaml
+components:
+  - ../../../components/cert-manager-ca
 patches:
   - path: injection.yaml
     target:

@@ -1,3 +1,5 @@
+# Rendered by `npm run chart` from deploy/chart/templates/components/injection/rbac.yaml.
+
 # The permissions that injection needs in addition to ../../20-rbac.yaml.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

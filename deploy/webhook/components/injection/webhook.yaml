@@ -1,3 +1,5 @@
+# Rendered by `npm run chart` from deploy/chart/templates/components/injection/webhook.yaml.
+
 # This webhook fails open: while etcd-guard is down, pods are created without the injected settings.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
@@ -7,8 +9,8 @@ metadata:
     app.kubernetes.io/name: etcd-guard
 webhooks:
   - name: inject.etcd-guard.io
+    admissionReviewVersions: [v1]
     clientConfig:
-      # etcd-guard writes the caBundle. With cert-manager, annotate this object as overlays/webhook/cert-manager does.
       service:
         name: etcd-guard
         namespace: etcd-guard
@@ -24,8 +26,7 @@ webhooks:
       matchExpressions:
         - key: etcd-guard.io/protect
           operator: In
-          values: [enabled]
-        # Exclude etcd-guard's own pods, even if their namespace has the label.
+          values: ['enabled']
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
@@ -39,4 +40,3 @@ webhooks:
     failurePolicy: Ignore
     timeoutSeconds: 5
     sideEffects: None
-    admissionReviewVersions: [v1]

@@ -1,3 +1,5 @@
+# Rendered by `npm run chart` from deploy/chart/templates/components/monitoring/pod-monitor.yaml.
+
 # This is a PodMonitor because a ServiceMonitor would miss the last denials of a terminating replica, which has already
 # left the Service. If your Prometheus selects PodMonitors by label, docs/operate/metrics.md shows how to add it. To pass the
 # NetworkPolicy, Prometheus needs the label app.kubernetes.io/name: prometheus, which the operator sets.

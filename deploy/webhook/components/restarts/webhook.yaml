@@ -36,7 +36,6 @@
     timeoutSeconds: 10
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-# In namespaces labelled etcd-guard.io/protect: auto, the webhook fails open.
 - op: add
   path: /webhooks/-
   value:

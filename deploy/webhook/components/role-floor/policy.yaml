@@ -1,3 +1,5 @@
+# Rendered by `npm run chart` from deploy/chart/templates/components/role-floor/policy.yaml.
+
 # The API server evaluates this policy before it calls any webhook, so a request that the policy denies never reaches
 # etcd-guard. The policy therefore skips the callers for which etcd-guard transfers leadership.
 apiVersion: admissionregistration.k8s.io/v1

@@ -1,3 +1,5 @@
+# Rendered by `npm run chart` from deploy/chart/templates/components/role-floor/rbac.yaml.
+
 # The permission that role labels need in addition to ../../20-rbac.yaml. RBAC can't restrict it to labels or to
 # protected pods.
 apiVersion: rbac.authorization.k8s.io/v1

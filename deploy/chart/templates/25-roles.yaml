@@ -1,0 +1,29 @@
+# Extends the built-in roles view, edit and admin, so that anyone who can view a namespace can read its EtcdGuards and
+# ExclusiveLocks.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: etcd-guard-view
+  labels:
+    rbac.authorization.k8s.io/aggregate-to-view: 'true'
+    rbac.authorization.k8s.io/aggregate-to-edit: 'true'
+    rbac.authorization.k8s.io/aggregate-to-admin: 'true'
+    {{- include "etcd-guard.labels" . | nindent 4 }}
+  {{- include "etcd-guard.annotations" (list .) | nindent 2 }}
+rules:
+  - apiGroups: [etcd-guard.io]
+    resources: [etcdguards, exclusivelocks]
+    verbs: [get, list, watch]
+---
+# Bind this role yourself, in the namespace of an etcd cluster, for the people who run that cluster. It is not part of
+# any built-in role, because an EtcdGuard decides which Secrets etcd-guard authenticates with, where it sends those
+# credentials, and who can delete the pods without a check.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: etcd-guard-edit
+  {{- include "etcd-guard.metadata" . | nindent 2 }}
+rules:
+  - apiGroups: [etcd-guard.io]
+    resources: [etcdguards]
+    verbs: [create, update, patch, delete]

@@ -1,0 +1,23 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: etcd-guard
+  namespace: etcd-guard
+  labels:
+    app.kubernetes.io/name: etcd-guard
+    {{- include "etcd-guard.labels" . | nindent 4 }}
+  {{- include "etcd-guard.annotations" (list . .Values.serviceAnnotations) | nindent 2 }}
+spec:
+  selector:
+    app.kubernetes.io/name: etcd-guard
+  ports:
+    # The API server sends admission requests to this port.
+    - name: https
+      port: 443
+      protocol: TCP
+      targetPort: https
+    # Plain HTTP: /metrics, /healthz, /readyz and the status page.
+    - name: metrics
+      port: 8080
+      protocol: TCP
+      targetPort: metrics

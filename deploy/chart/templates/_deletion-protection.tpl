@@ -1,0 +1,177 @@
+{{- /* The requests that both policies in 80-deletion-protection.yaml check. */}}
+{{- define "etcd-guard.deletionProtection.resourceRules" -}}
+- apiGroups: ['']
+  apiVersions: [v1]
+  operations: [DELETE]
+  resources: [namespaces, persistentvolumeclaims]
+- apiGroups: [etcd-guard.io]
+  apiVersions: [v1alpha1]
+  operations: [DELETE]
+  resources: [etcdguards]
+{{- end }}
+
+{{- /*
+The rules of both policies. Audit mode has its own messages, because the others say that the data is protected and how
+to delete it anyway, which would be wrong after a deletion that has succeeded.
+*/}}
+{{- define "etcd-guard.deletionProtection.rules" -}}
+matchConditions:
+  - name: has-deletion-protection
+    expression: params.spec.?policy.?deletionProtection.orValue(false) == true
+  # Entries without a claim belong to pods whose data is not on a PVC.
+  - name: has-recorded-a-claim
+    expression: params.?status.?volumes.orValue({}).exists(uid, has(params.status.volumes[uid].claim))
+  - name: not-terminating
+    expression: '!has(oldObject.metadata.deletionTimestamp)'
+  - name: caller-not-exempt
+    expression: >-
+      !params.spec.?policy.?exempt.orValue([]).exists(entry, entry.startsWith('group:') ?
+      request.userInfo.?groups.orValue([]).exists(group, entry == 'group:' + group) :
+      entry == request.userInfo.username)
+variables:
+  # Use oldObject to identify the object, because request.name is empty when a collection is deleted. dyn() is needed
+  # because each expression is type-checked against all three kinds.
+  - name: target
+    expression: dyn(oldObject)
+  - name: guard
+    expression: dyn(params)
+  - name: annotations
+    expression: variables.target.metadata.?annotations.orValue({})
+  # namespaceObject is null in a request for a namespace, so the next four variables apply only to the other kinds.
+  - name: isNamespaceTerminating
+    expression: has(namespaceObject.metadata.deletionTimestamp)
+  - name: labels
+    expression: namespaceObject.metadata.?labels.orValue({})
+  # Must match the webhooks' namespaceSelector. The chart sets both from one value; with kustomize, patch both.
+  - name: isSelected
+    expression: >-
+      {{ include "etcd-guard.isSelected" . }}
+  - name: isReviewed
+    expression: variables.isSelected || variables.labels[?'etcd-guard.io/protect'].orValue('') == 'auto'
+  # If controllers don't use separate service accounts, they all run as system:kube-controller-manager.
+  - name: isGarbageCollector
+    expression: >-
+      request.userInfo.username in
+      ['system:serviceaccount:kube-system:generic-garbage-collector', 'system:kube-controller-manager']
+  - name: hasBreakGlassReason
+    expression: variables.annotations[?'etcd-guard.io/break-glass'].orValue('').trim() != ''
+  - name: breakGlassEnd
+    expression: variables.annotations[?'etcd-guard.io/break-glass-until'].orValue('')
+  - name: isBreakGlassEndValid
+    expression: >-
+      variables.breakGlassEnd.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?([Zz]|[+-][0-9]{2}:[0-9]{2})$')
+  - name: lastCheckTime
+    expression: variables.guard.status.?lastCheckTime.orValue('1970-01-01T00:00:00Z')
+  # CEL has no clock, so break-glass counts as expired only if it ended before etcd-guard's last check.
+  - name: hasBreakGlass
+    expression: >-
+      variables.hasBreakGlassReason &&
+      (!('etcd-guard.io/break-glass-until' in variables.annotations) ||
+      variables.isBreakGlassEndValid && timestamp(variables.breakGlassEnd.upperAscii()) > timestamp(variables.lastCheckTime))
+  # The garbage collector retries forever, and would find a moment in which the member or etcd-guard is down.
+  - name: isKeptFromCollector
+    expression: >-
+      variables.isGarbageCollector &&
+      !variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false)
+  # The remaining variables are used in the messages. The API server accepts no line break in a message, so each
+  # message names its reason before its commands.
+  - name: cluster
+    expression: "'etcd cluster ' + request.namespace + '/' + variables.guard.metadata.name"
+  - name: isGuardManaged
+    expression: >-
+      ['meta.helm.sh/release-name', 'argocd.argoproj.io/tracking-id', 'argocd.argoproj.io/instance',
+      'app.kubernetes.io/instance', 'kustomize.toolkit.fluxcd.io/name'].exists(key,
+      key in variables.guard.metadata.?labels.orValue({}) || key in variables.guard.metadata.?annotations.orValue({}))
+  - name: lift
+    expression: >-
+      'turn deletion protection off' +
+      (variables.isGuardManaged ? ' (a tool manages the EtcdGuard: set the field there, in an earlier commit)' : '') +
+      ', and on again afterwards if you keep this etcd: kubectl patch etcdguard ' + variables.guard.metadata.name + ' -n ' + request.namespace +
+      ' --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\''
+  - name: claim
+    expression: "'pvc ' + variables.target.metadata.name + ' -n ' + request.namespace"
+  # The printed override takes its end from the user's clock. If that is late, the override has ended when it is set.
+  - name: breakGlassProblem
+    expression: >-
+      !variables.hasBreakGlassReason ? 'etcd-guard.io/break-glass is blank, but requires a reason' :
+      !variables.isBreakGlassEndValid ? 'etcd-guard.io/break-glass-until is not an RFC 3339 time' :
+      'it ended at ' + variables.breakGlassEnd + ', and etcd-guard\'s last check was at ' + variables.lastCheckTime +
+      '. If you have just set it, check your machine\'s clock'
+validations:
+  - expression: request.kind.kind != 'Namespace'
+    reason: Forbidden
+    messageExpression: >-
+      {{- if eq .Values.mode "audit" }}
+      'etcd-guard (audit mode) would deny this request (DeletionProtected): this namespace has the data of ' +
+      variables.cluster + '.'
+      {{- else }}
+      'This namespace has the data of ' + variables.cluster + ', which has deletion protection.
+      Reason: DeletionProtected. To delete the data, first ' + variables.lift
+      {{- end }}
+  # An EtcdGuard can be deleted in a Terminating namespace, which would otherwise hang. The garbage collector can
+  # delete an EtcdGuard that PVCs own, because it does so only after the last of those PVCs is gone. The owner is
+  # checked because a PVC becomes an owner only some time after it is recorded.
+  - expression: >-
+      variables.target.metadata.uid != variables.guard.metadata.uid ||
+      variables.isNamespaceTerminating ||
+      variables.isGarbageCollector &&
+      variables.target.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'PersistentVolumeClaim') ||
+      request.userInfo.username == 'system:serviceaccount:etcd-guard:etcd-guard'
+    reason: Forbidden
+    messageExpression: >-
+      {{- if eq .Values.mode "audit" }}
+      'etcd-guard (audit mode) would deny this request (DeletionProtected): this EtcdGuard records the PVCs of ' +
+      variables.cluster + '.'
+      {{- else }}
+      'This EtcdGuard keeps the PVCs of ' + variables.cluster + ', which has deletion protection.
+      Reason: DeletionProtected. To leave them unprotected, first ' + variables.lift
+      {{- end }}
+  # While etcd has a leader, the webhook decides about PVCs, so that a member can still be replaced.
+  - expression: >-
+      !variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() ||
+      variables.isNamespaceTerminating ||
+      variables.hasBreakGlass ||
+      !variables.isKeptFromCollector &&
+      (variables.target.?status.?phase.orValue('') == 'Lost' || has(variables.guard.status.leader) && variables.isReviewed)
+    reason: Forbidden
+    messageExpression: >-
+      {{- if eq .Values.mode "audit" }}
+      'etcd-guard (audit mode) would deny this request (DeletionProtected): this PVC has data of ' +
+      variables.cluster + '.'
+      {{- else }}
+      'This PVC has data of ' + variables.cluster + ', which has deletion protection, and ' +
+      (!has(variables.guard.status.leader) &&
+      variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false) ?
+      'is stopped or has no leader. That data belongs to a removed member, and is the last copy only if the other
+      members have lost theirs. If you added its pod to etcd again, it has to start empty. Delete the PVC with
+      --wait=false, and then the pod. The PVC and the pod each need the override. ' :
+      !has(variables.guard.status.leader) ? 'is stopped or has no leader. If etcd has lost its quorum, keep its PVCs,
+      undo any scale-down, and follow docs/repair/lost-quorum.md instead. ' :
+      variables.isKeptFromCollector ? 'its member is not known to be removed from etcd. ' :
+      'its namespace lacks the label by which etcd-guard is asked. ') +
+      ('etcd-guard.io/break-glass' in variables.annotations ?
+      'Its break-glass is not active: ' + variables.breakGlassProblem + '. ' : '') +
+      'Reason: DeletionProtected. ' +
+      (request.userInfo.username.contains('argocd') ?
+      'To start etcd on it again, sync once without pruning: Argo CD applies nothing while a prune is refused. ' : '') +
+      (variables.isGarbageCollector && has(variables.target.metadata.ownerReferences) ?
+      'To keep the PVC, remove its owner reference: kubectl patch ' + variables.claim +
+      ' --type=merge -p \'{"metadata":{"ownerReferences":null}}\' ; to' : 'To') +
+      ' delete only this PVC, and lose its data: kubectl annotate ' + variables.claim +
+      ' --overwrite etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until="$(TZ=UTC-0:15 date +%FT%TZ)"' +
+      ' ; to delete all data, first ' + variables.lift
+      {{- end }}
+{{- end }}
+
+{{- /* The value namespaceSelector in CEL. */}}
+{{- define "etcd-guard.isSelected" -}}
+{{- $tests := list }}
+{{- range include "etcd-guard.selectorExpressions" . | fromYamlArray }}
+{{- $test := printf "'%s' in variables.labels" .key }}
+{{- if .values }}
+{{- $test = printf "%s && variables.labels['%s'] in ['%s']" $test .key (join "', '" .values) }}
+{{- end }}
+{{- $tests = append $tests (printf (has .operator (list "In" "Exists") | ternary "(%s)" "!(%s)") $test) }}
+{{- end }}
+{{- join " && " $tests | default "true" }}
+{{- end }}

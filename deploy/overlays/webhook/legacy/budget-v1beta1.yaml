@@ -1,5 +1,0 @@
-- op: replace
-  path: /apiVersion
-  value: policy/v1beta1
-- op: remove
-  path: /spec/unhealthyPodEvictionPolicy

@@ -1,0 +1,345 @@
+# Rendered by `npm run chart` from deploy/chart/templates/80-deletion-protection.yaml.
+
+# The API server evaluates this policy itself, once for each EtcdGuard (`params`) in the request's namespace. The
+# webhook alone is not enough: tools retry a deletion forever, so they would find a moment in which etcd-guard is down.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: deletion-protection.etcd-guard.io
+spec:
+  # With Fail, no namespace or PVC in the cluster could be deleted while the EtcdGuard CRD is missing. The policy
+  # deletion-protection-or-missing-crd fails closed, but only in labelled namespaces.
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: etcd-guard.io/v1alpha1
+    kind: EtcdGuard
+  matchConstraints:
+    namespaceSelector:
+      matchExpressions:
+        - key: etcd-guard.io/protect
+          operator: NotIn
+          values: [disabled]
+    resourceRules:
+      - apiGroups: ['']
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [namespaces, persistentvolumeclaims]
+      - apiGroups: [etcd-guard.io]
+        apiVersions: [v1alpha1]
+        operations: [DELETE]
+        resources: [etcdguards]
+  matchConditions:
+    - name: has-deletion-protection
+      expression: params.spec.?policy.?deletionProtection.orValue(false) == true
+    # Entries without a claim belong to pods whose data is not on a PVC.
+    - name: has-recorded-a-claim
+      expression: params.?status.?volumes.orValue({}).exists(uid, has(params.status.volumes[uid].claim))
+    - name: not-terminating
+      expression: '!has(oldObject.metadata.deletionTimestamp)'
+    - name: caller-not-exempt
+      expression: >-
+        !params.spec.?policy.?exempt.orValue([]).exists(entry, entry.startsWith('group:') ?
+        request.userInfo.?groups.orValue([]).exists(group, entry == 'group:' + group) :
+        entry == request.userInfo.username)
+  variables:
+    # Use oldObject to identify the object, because request.name is empty when a collection is deleted. dyn() is needed
+    # because each expression is type-checked against all three kinds.
+    - name: target
+      expression: dyn(oldObject)
+    - name: guard
+      expression: dyn(params)
+    - name: annotations
+      expression: variables.target.metadata.?annotations.orValue({})
+    # namespaceObject is null in a request for a namespace, so the next four variables apply only to the other kinds.
+    - name: isNamespaceTerminating
+      expression: has(namespaceObject.metadata.deletionTimestamp)
+    - name: labels
+      expression: namespaceObject.metadata.?labels.orValue({})
+    # Must match the webhooks' namespaceSelector. The chart sets both from one value; with kustomize, patch both.
+    - name: isSelected
+      expression: >-
+        ('etcd-guard.io/protect' in variables.labels && variables.labels['etcd-guard.io/protect'] in ['enabled'])
+    - name: isReviewed
+      expression: variables.isSelected || variables.labels[?'etcd-guard.io/protect'].orValue('') == 'auto'
+    # If controllers don't use separate service accounts, they all run as system:kube-controller-manager.
+    - name: isGarbageCollector
+      expression: >-
+        request.userInfo.username in
+        ['system:serviceaccount:kube-system:generic-garbage-collector', 'system:kube-controller-manager']
+    - name: hasBreakGlassReason
+      expression: variables.annotations[?'etcd-guard.io/break-glass'].orValue('').trim() != ''
+    - name: breakGlassEnd
+      expression: variables.annotations[?'etcd-guard.io/break-glass-until'].orValue('')
+    - name: isBreakGlassEndValid
+      expression: >-
+        variables.breakGlassEnd.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?([Zz]|[+-][0-9]{2}:[0-9]{2})$')
+    - name: lastCheckTime
+      expression: variables.guard.status.?lastCheckTime.orValue('1970-01-01T00:00:00Z')
+    # CEL has no clock, so break-glass counts as expired only if it ended before etcd-guard's last check.
+    - name: hasBreakGlass
+      expression: >-
+        variables.hasBreakGlassReason &&
+        (!('etcd-guard.io/break-glass-until' in variables.annotations) ||
+        variables.isBreakGlassEndValid && timestamp(variables.breakGlassEnd.upperAscii()) > timestamp(variables.lastCheckTime))
+    # The garbage collector retries forever, and would find a moment in which the member or etcd-guard is down.
+    - name: isKeptFromCollector
+      expression: >-
+        variables.isGarbageCollector &&
+        !variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false)
+    # The remaining variables are used in the messages. The API server accepts no line break in a message, so each
+    # message names its reason before its commands.
+    - name: cluster
+      expression: "'etcd cluster ' + request.namespace + '/' + variables.guard.metadata.name"
+    - name: isGuardManaged
+      expression: >-
+        ['meta.helm.sh/release-name', 'argocd.argoproj.io/tracking-id', 'argocd.argoproj.io/instance',
+        'app.kubernetes.io/instance', 'kustomize.toolkit.fluxcd.io/name'].exists(key,
+        key in variables.guard.metadata.?labels.orValue({}) || key in variables.guard.metadata.?annotations.orValue({}))
+    - name: lift
+      expression: >-
+        'turn deletion protection off' +
+        (variables.isGuardManaged ? ' (a tool manages the EtcdGuard: set the field there, in an earlier commit)' : '') +
+        ', and on again afterwards if you keep this etcd: kubectl patch etcdguard ' + variables.guard.metadata.name + ' -n ' + request.namespace +
+        ' --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\''
+    - name: claim
+      expression: "'pvc ' + variables.target.metadata.name + ' -n ' + request.namespace"
+    # The printed override takes its end from the user's clock. If that is late, the override has ended when it is set.
+    - name: breakGlassProblem
+      expression: >-
+        !variables.hasBreakGlassReason ? 'etcd-guard.io/break-glass is blank, but requires a reason' :
+        !variables.isBreakGlassEndValid ? 'etcd-guard.io/break-glass-until is not an RFC 3339 time' :
+        'it ended at ' + variables.breakGlassEnd + ', and etcd-guard\'s last check was at ' + variables.lastCheckTime +
+        '. If you have just set it, check your machine\'s clock'
+  validations:
+    - expression: request.kind.kind != 'Namespace'
+      reason: Forbidden
+      messageExpression: >-
+        'This namespace has the data of ' + variables.cluster + ', which has deletion protection.
+        Reason: DeletionProtected. To delete the data, first ' + variables.lift
+    # An EtcdGuard can be deleted in a Terminating namespace, which would otherwise hang. The garbage collector can
+    # delete an EtcdGuard that PVCs own, because it does so only after the last of those PVCs is gone. The owner is
+    # checked because a PVC becomes an owner only some time after it is recorded.
+    - expression: >-
+        variables.target.metadata.uid != variables.guard.metadata.uid ||
+        variables.isNamespaceTerminating ||
+        variables.isGarbageCollector &&
+        variables.target.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'PersistentVolumeClaim') ||
+        request.userInfo.username == 'system:serviceaccount:etcd-guard:etcd-guard'
+      reason: Forbidden
+      messageExpression: >-
+        'This EtcdGuard keeps the PVCs of ' + variables.cluster + ', which has deletion protection.
+        Reason: DeletionProtected. To leave them unprotected, first ' + variables.lift
+    # While etcd has a leader, the webhook decides about PVCs, so that a member can still be replaced.
+    - expression: >-
+        !variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() ||
+        variables.isNamespaceTerminating ||
+        variables.hasBreakGlass ||
+        !variables.isKeptFromCollector &&
+        (variables.target.?status.?phase.orValue('') == 'Lost' || has(variables.guard.status.leader) && variables.isReviewed)
+      reason: Forbidden
+      messageExpression: >-
+        'This PVC has data of ' + variables.cluster + ', which has deletion protection, and ' +
+        (!has(variables.guard.status.leader) &&
+        variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false) ?
+        'is stopped or has no leader. That data belongs to a removed member, and is the last copy only if the other
+        members have lost theirs. If you added its pod to etcd again, it has to start empty. Delete the PVC with
+        --wait=false, and then the pod. The PVC and the pod each need the override. ' :
+        !has(variables.guard.status.leader) ? 'is stopped or has no leader. If etcd has lost its quorum, keep its PVCs,
+        undo any scale-down, and follow docs/repair/lost-quorum.md instead. ' :
+        variables.isKeptFromCollector ? 'its member is not known to be removed from etcd. ' :
+        'its namespace lacks the label by which etcd-guard is asked. ') +
+        ('etcd-guard.io/break-glass' in variables.annotations ?
+        'Its break-glass is not active: ' + variables.breakGlassProblem + '. ' : '') +
+        'Reason: DeletionProtected. ' +
+        (request.userInfo.username.contains('argocd') ?
+        'To start etcd on it again, sync once without pruning: Argo CD applies nothing while a prune is refused. ' : '') +
+        (variables.isGarbageCollector && has(variables.target.metadata.ownerReferences) ?
+        'To keep the PVC, remove its owner reference: kubectl patch ' + variables.claim +
+        ' --type=merge -p \'{"metadata":{"ownerReferences":null}}\' ; to' : 'To') +
+        ' delete only this PVC, and lose its data: kubectl annotate ' + variables.claim +
+        ' --overwrite etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until="$(TZ=UTC-0:15 date +%FT%TZ)"' +
+        ' ; to delete all data, first ' + variables.lift
+---
+# For up to 30 seconds after it starts, an API server may not know the kind EtcdGuard, and then skips the policy
+# deletion-protection.etcd-guard.io (kubernetes/kubernetes#124237). This copy needs the same kind, but fails closed. It
+# also denies deletions if the CRD is missing. That error mentions etcd-guard only through this policy's name.
+#
+# It has the same rules as the other policy. A rule that is always true would not be enough: each policy waits one second
+# for the first list of EtcdGuards, which can arrive too late for the other policy but in time for this one.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: deletion-protection-or-missing-crd.etcd-guard.io
+spec:
+  failurePolicy: Fail
+  paramKind:
+    apiVersion: etcd-guard.io/v1alpha1
+    kind: EtcdGuard
+  matchConstraints:
+    namespaceSelector:
+      matchExpressions:
+        - key: etcd-guard.io/protect
+          operator: In
+          values: [auto, enabled]
+    resourceRules:
+      - apiGroups: ['']
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [namespaces, persistentvolumeclaims]
+      - apiGroups: [etcd-guard.io]
+        apiVersions: [v1alpha1]
+        operations: [DELETE]
+        resources: [etcdguards]
+  matchConditions:
+    - name: has-deletion-protection
+      expression: params.spec.?policy.?deletionProtection.orValue(false) == true
+    # Entries without a claim belong to pods whose data is not on a PVC.
+    - name: has-recorded-a-claim
+      expression: params.?status.?volumes.orValue({}).exists(uid, has(params.status.volumes[uid].claim))
+    - name: not-terminating
+      expression: '!has(oldObject.metadata.deletionTimestamp)'
+    - name: caller-not-exempt
+      expression: >-
+        !params.spec.?policy.?exempt.orValue([]).exists(entry, entry.startsWith('group:') ?
+        request.userInfo.?groups.orValue([]).exists(group, entry == 'group:' + group) :
+        entry == request.userInfo.username)
+  variables:
+    # Use oldObject to identify the object, because request.name is empty when a collection is deleted. dyn() is needed
+    # because each expression is type-checked against all three kinds.
+    - name: target
+      expression: dyn(oldObject)
+    - name: guard
+      expression: dyn(params)
+    - name: annotations
+      expression: variables.target.metadata.?annotations.orValue({})
+    # namespaceObject is null in a request for a namespace, so the next four variables apply only to the other kinds.
+    - name: isNamespaceTerminating
+      expression: has(namespaceObject.metadata.deletionTimestamp)
+    - name: labels
+      expression: namespaceObject.metadata.?labels.orValue({})
+    # Must match the webhooks' namespaceSelector. The chart sets both from one value; with kustomize, patch both.
+    - name: isSelected
+      expression: >-
+        ('etcd-guard.io/protect' in variables.labels && variables.labels['etcd-guard.io/protect'] in ['enabled'])
+    - name: isReviewed
+      expression: variables.isSelected || variables.labels[?'etcd-guard.io/protect'].orValue('') == 'auto'
+    # If controllers don't use separate service accounts, they all run as system:kube-controller-manager.
+    - name: isGarbageCollector
+      expression: >-
+        request.userInfo.username in
+        ['system:serviceaccount:kube-system:generic-garbage-collector', 'system:kube-controller-manager']
+    - name: hasBreakGlassReason
+      expression: variables.annotations[?'etcd-guard.io/break-glass'].orValue('').trim() != ''
+    - name: breakGlassEnd
+      expression: variables.annotations[?'etcd-guard.io/break-glass-until'].orValue('')
+    - name: isBreakGlassEndValid
+      expression: >-
+        variables.breakGlassEnd.matches('^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?([Zz]|[+-][0-9]{2}:[0-9]{2})$')
+    - name: lastCheckTime
+      expression: variables.guard.status.?lastCheckTime.orValue('1970-01-01T00:00:00Z')
+    # CEL has no clock, so break-glass counts as expired only if it ended before etcd-guard's last check.
+    - name: hasBreakGlass
+      expression: >-
+        variables.hasBreakGlassReason &&
+        (!('etcd-guard.io/break-glass-until' in variables.annotations) ||
+        variables.isBreakGlassEndValid && timestamp(variables.breakGlassEnd.upperAscii()) > timestamp(variables.lastCheckTime))
+    # The garbage collector retries forever, and would find a moment in which the member or etcd-guard is down.
+    - name: isKeptFromCollector
+      expression: >-
+        variables.isGarbageCollector &&
+        !variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false)
+    # The remaining variables are used in the messages. The API server accepts no line break in a message, so each
+    # message names its reason before its commands.
+    - name: cluster
+      expression: "'etcd cluster ' + request.namespace + '/' + variables.guard.metadata.name"
+    - name: isGuardManaged
+      expression: >-
+        ['meta.helm.sh/release-name', 'argocd.argoproj.io/tracking-id', 'argocd.argoproj.io/instance',
+        'app.kubernetes.io/instance', 'kustomize.toolkit.fluxcd.io/name'].exists(key,
+        key in variables.guard.metadata.?labels.orValue({}) || key in variables.guard.metadata.?annotations.orValue({}))
+    - name: lift
+      expression: >-
+        'turn deletion protection off' +
+        (variables.isGuardManaged ? ' (a tool manages the EtcdGuard: set the field there, in an earlier commit)' : '') +
+        ', and on again afterwards if you keep this etcd: kubectl patch etcdguard ' + variables.guard.metadata.name + ' -n ' + request.namespace +
+        ' --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\''
+    - name: claim
+      expression: "'pvc ' + variables.target.metadata.name + ' -n ' + request.namespace"
+    # The printed override takes its end from the user's clock. If that is late, the override has ended when it is set.
+    - name: breakGlassProblem
+      expression: >-
+        !variables.hasBreakGlassReason ? 'etcd-guard.io/break-glass is blank, but requires a reason' :
+        !variables.isBreakGlassEndValid ? 'etcd-guard.io/break-glass-until is not an RFC 3339 time' :
+        'it ended at ' + variables.breakGlassEnd + ', and etcd-guard\'s last check was at ' + variables.lastCheckTime +
+        '. If you have just set it, check your machine\'s clock'
+  validations:
+    - expression: request.kind.kind != 'Namespace'
+      reason: Forbidden
+      messageExpression: >-
+        'This namespace has the data of ' + variables.cluster + ', which has deletion protection.
+        Reason: DeletionProtected. To delete the data, first ' + variables.lift
+    # An EtcdGuard can be deleted in a Terminating namespace, which would otherwise hang. The garbage collector can
+    # delete an EtcdGuard that PVCs own, because it does so only after the last of those PVCs is gone. The owner is
+    # checked because a PVC becomes an owner only some time after it is recorded.
+    - expression: >-
+        variables.target.metadata.uid != variables.guard.metadata.uid ||
+        variables.isNamespaceTerminating ||
+        variables.isGarbageCollector &&
+        variables.target.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'PersistentVolumeClaim') ||
+        request.userInfo.username == 'system:serviceaccount:etcd-guard:etcd-guard'
+      reason: Forbidden
+      messageExpression: >-
+        'This EtcdGuard keeps the PVCs of ' + variables.cluster + ', which has deletion protection.
+        Reason: DeletionProtected. To leave them unprotected, first ' + variables.lift
+    # While etcd has a leader, the webhook decides about PVCs, so that a member can still be replaced.
+    - expression: >-
+        !variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() ||
+        variables.isNamespaceTerminating ||
+        variables.hasBreakGlass ||
+        !variables.isKeptFromCollector &&
+        (variables.target.?status.?phase.orValue('') == 'Lost' || has(variables.guard.status.leader) && variables.isReviewed)
+      reason: Forbidden
+      messageExpression: >-
+        'This PVC has data of ' + variables.cluster + ', which has deletion protection, and ' +
+        (!has(variables.guard.status.leader) &&
+        variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false) ?
+        'is stopped or has no leader. That data belongs to a removed member, and is the last copy only if the other
+        members have lost theirs. If you added its pod to etcd again, it has to start empty. Delete the PVC with
+        --wait=false, and then the pod. The PVC and the pod each need the override. ' :
+        !has(variables.guard.status.leader) ? 'is stopped or has no leader. If etcd has lost its quorum, keep its PVCs,
+        undo any scale-down, and follow docs/repair/lost-quorum.md instead. ' :
+        variables.isKeptFromCollector ? 'its member is not known to be removed from etcd. ' :
+        'its namespace lacks the label by which etcd-guard is asked. ') +
+        ('etcd-guard.io/break-glass' in variables.annotations ?
+        'Its break-glass is not active: ' + variables.breakGlassProblem + '. ' : '') +
+        'Reason: DeletionProtected. ' +
+        (request.userInfo.username.contains('argocd') ?
+        'To start etcd on it again, sync once without pruning: Argo CD applies nothing while a prune is refused. ' : '') +
+        (variables.isGarbageCollector && has(variables.target.metadata.ownerReferences) ?
+        'To keep the PVC, remove its owner reference: kubectl patch ' + variables.claim +
+        ' --type=merge -p \'{"metadata":{"ownerReferences":null}}\' ; to' : 'To') +
+        ' delete only this PVC, and lose its data: kubectl annotate ' + variables.claim +
+        ' --overwrite etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until="$(TZ=UTC-0:15 date +%FT%TZ)"' +
+        ' ; to delete all data, first ' + variables.lift
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: deletion-protection.etcd-guard.io
+spec:
+  policyName: deletion-protection.etcd-guard.io
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: deletion-protection-or-missing-crd.etcd-guard.io
+spec:
+  policyName: deletion-protection-or-missing-crd.etcd-guard.io
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]

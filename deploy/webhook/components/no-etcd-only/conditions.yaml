@@ -1,0 +1,27 @@
+# Each list starts with a condition that stays. Other components only append to the lists.
+- { op: test, path: /webhooks/0/name, value: pods.etcd-guard.io }
+- { op: test, path: /webhooks/0/matchConditions/1/name, value: looks-like-etcd }
+- { op: remove, path: /webhooks/0/matchConditions/1 }
+- { op: test, path: /webhooks/0/matchConditions/1/name, value: of-no-job }
+- { op: remove, path: /webhooks/0/matchConditions/1 }
+- { op: test, path: /webhooks/1/name, value: statefulsets.etcd-guard.io }
+- { op: test, path: /webhooks/1/matchConditions/1/name, value: looks-like-etcd }
+- { op: remove, path: /webhooks/1/matchConditions/1 }
+- { op: test, path: /webhooks/4/name, value: pods.auto.etcd-guard.io }
+- { op: test, path: /webhooks/4/matchConditions/1/name, value: looks-like-etcd }
+- { op: remove, path: /webhooks/4/matchConditions/1 }
+- { op: test, path: /webhooks/4/matchConditions/1/name, value: of-no-job }
+- { op: remove, path: /webhooks/4/matchConditions/1 }
+- { op: test, path: /webhooks/5/name, value: statefulsets.auto.etcd-guard.io }
+- { op: test, path: /webhooks/5/matchConditions/1/name, value: looks-like-etcd }
+- { op: remove, path: /webhooks/5/matchConditions/1 }
+- { op: test, path: /webhooks/7/name, value: other-pods.auto.etcd-guard.io }
+- { op: test, path: /webhooks/7/matchConditions/1/name, value: looks-like-etcd }
+- { op: remove, path: /webhooks/7/matchConditions/1 }
+- { op: test, path: /webhooks/7/matchConditions/1/name, value: of-no-job }
+- { op: remove, path: /webhooks/7/matchConditions/1 }
+- { op: test, path: /webhooks/9/name, value: other-pods.etcd-guard.io }
+- { op: test, path: /webhooks/9/matchConditions/1/name, value: looks-like-etcd }
+- { op: remove, path: /webhooks/9/matchConditions/1 }
+- { op: test, path: /webhooks/9/matchConditions/1/name, value: of-no-job }
+- { op: remove, path: /webhooks/9/matchConditions/1 }
