@@ -34,6 +34,6 @@ for line in "repository: $image_name" "tag: '$image_tag'" "digest: '$image_diges
   grep -qxF "  $line" "$values" || { echo "release-chart.sh: values.yaml takes no $line" >&2; exit 1; }
 done
 rm "$values.before"
-link_to_source "$scratch"/etcd-guard/{README.md,values.*,templates/*}
+while read -r file; do link_to_source "$file"; done <<<"$(find "$scratch/etcd-guard" -type f)"
 mkdir -p "$dir"
 "$helm" package "$scratch/etcd-guard" --destination "$dir" >/dev/null

@@ -8,7 +8,7 @@
 #   DIR      where the files go
 #   --help   this text
 #
-#   KUBECTL  which kubectl, 1.21 or newer (default: what scripts/kubectl.sh finds)
+#   KUBECTL  which kubectl (default: what scripts/kubectl.sh finds)
 #   ETCD_GUARD_SOURCE_URL
 #            where this version's files can be read; paths of pages become links below it
 #
@@ -31,11 +31,10 @@ scratch="$(mktemp -d "$root/.release.XXXXXX")"
 trap 'rm -rf "$scratch"' EXIT
 mkdir -p "$dir"
 
-# render FOLDER FILE [COMPONENTS]: a folder below deploy/, with that image.
+# render FOLDER FILE: a folder below deploy/, with that image.
 render() {
   cat >"$scratch/kustomization.yaml" <<END
 resources: [../deploy/$1]
-components: [${3:-}]
 images:
 - name: etcd-guard
   newName: $image_name
@@ -45,12 +44,9 @@ END
   "$kubectl" kustomize "$scratch" >"$dir/$2"
 }
 
-# As deploy/kustomization.yaml has them. Its admission policy comes apart, since before 1.30 it would fail the apply.
-conditions="$(printf '../deploy/webhook/components/%s, ' match-conditions spread-by-revision etcd-only)"
-render webhook install.yaml "$conditions"
-render overlays/webhook/cert-manager install-cert-manager.yaml "$conditions"
-render overlays/webhook/fail-open install-fail-open.yaml "$conditions"
-render overlays/webhook/legacy install-legacy.yaml
+render webhook install.yaml
+render overlays/webhook/cert-manager install-cert-manager.yaml
+render overlays/webhook/fail-open install-fail-open.yaml
 render etcd etcd.yaml
 
 # copy PATH [FILE]: a file of this repository.
@@ -60,7 +56,6 @@ copy() {
   link_to_source "$file"
 }
 
-copy deploy/webhook/components/deletion-protection/policy.yaml deletion-protection.yaml
 copy deploy/webhook/components/monitoring/etcd-guard.rules.yml
 copy deploy/webhook/components/dashboard/etcd-guard.json dashboard.json
 copy scripts/uninstall.sh

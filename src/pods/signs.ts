@@ -3,8 +3,8 @@ import { getCommandLine } from './containers.ts';
 
 /*
  * Heuristics for whether a pod may run an etcd member. They err towards false positives, so some etcd clients match
- * too. From Kubernetes 1.30 on, the API server can apply them before it calls the webhook: the `etcd-only` install
- * component has the same rules in CEL, and a test compares the CEL rules with these.
+ * too. The API server applies the same rules in CEL before it calls the webhook
+ * (deploy/chart/templates/_conditions.tpl), and a test compares the CEL rules with these.
  */
 
 /** etcd's default client and peer ports. */

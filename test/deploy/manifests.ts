@@ -4,7 +4,6 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
-import { parseDocuments } from '../../scripts/chart/documents.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 
 /** The repository's own folder. */
@@ -71,7 +70,8 @@ export function listKustomizations(): readonly Kustomization[] {
 
 /** The objects in a text of YAML documents. */
 export function parseObjects(text: string): readonly Manifest[] {
-  return parseDocuments(text).map((document) => objectSchema.parse(document));
+  const documents = text.split(/^---$/m).map((document): unknown => parse(document));
+  return documents.filter((document) => document !== null).map((document) => objectSchema.parse(document));
 }
 
 /** The objects of the resource files that a kustomization itself names, as they stand there. */

@@ -3,8 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
-import { parseObjects } from '../../scripts/chart/samples.ts';
-import { ROOT } from '../deploy/manifests.ts';
+import { parseObjects, ROOT } from '../deploy/manifests.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
 import { readPage } from '../harness/docs/pages.ts';
@@ -19,9 +18,7 @@ async function renderWebhooks(values: readonly string[]): Promise<readonly Webho
   const [, args = ''] = /^helm install (.*)$/m.exec(readPage('README.md')) ?? [];
   const template = ['template', ...args.split(' '), ...values, '--kube-version=1.34.0'];
   const { stdout } = await execa(await findHelmBinary(), template, { cwd: ROOT });
-  return Object.values(parseObjects(stdout)).flatMap((object) =>
-    z.array(webhookSchema).parse(object['webhooks'] ?? []),
-  );
+  return parseObjects(stdout).flatMap((object) => z.array(webhookSchema).parse(object['webhooks'] ?? []));
 }
 
 function reviewsEtcd({ rules }: Webhook): boolean {

@@ -1,29 +1,15 @@
-import { execa } from 'execa';
-import { cp, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { CHART } from '../../scripts/chart/files.ts';
 import { renderNotes } from '../deploy/chart-notes.ts';
-import { findOnly, parseObjects, ROOT } from '../deploy/manifests.ts';
+import { renderChart, type Values } from '../deploy/installations.ts';
+import { findOnly } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { readEarlierFile } from '../harness/programs/earlier-program.ts';
-import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
-import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 
 const helm = await findHelmBinary();
 
-async function runHelm(values: object, ...args: readonly string[]): Promise<string> {
-  return (await execa(helm, [...args, '--values=-'], { input: stringify(values), env: { KUBECONFIG: '/dev/null' } }))
-    .stdout;
-}
-
-async function render(values: object, chart = join(ROOT, CHART)) {
-  return parseObjects(await runHelm(values, 'template', 'etcd-guard', chart, '--kube-version=1.36.0'));
-}
-
-const renderDeployment = async (values: object) => findOnly(await render(values), 'Deployment');
+const render = async (values: Values) => Object.values(await renderChart(helm, { values }));
+const renderDeployment = async (values: Values) => findOnly(await render(values), 'Deployment');
 const withPod = (pod: object) => ({ spec: { template: { spec: pod } } });
 
 describe('values for the pod', () => {
@@ -46,7 +32,7 @@ describe('values for the pod', () => {
       extraContainers: [sidecar],
       extraInitContainers: initContainers,
     });
-    const env = [{ name: 'POD_NAME' }, { name: 'POD_NAMESPACE' }, { name: 'SERVICE_LISTEN' }, variable];
+    const env = [{ name: 'POD_NAME' }, { name: 'POD_NAMESPACE' }, variable];
     const containers = [{ name: 'etcd-guard', env, envFrom, volumeMounts: [...ownVolumes, mount] }, sidecar];
     expect(deployment).toMatchObject(withPod({ containers, initContainers, volumes: [...ownVolumes, volume] }));
   });
@@ -179,32 +165,3 @@ describe('with hostNetwork', () => {
     expect(notes.includes(`--set hostNetwork.port=${port}`)).toBe(isAdvised);
   });
 });
-
-// Terraform's helm_template reports 1.20 unless it is given a version.
-test.each([
-  { enabled: true, failurePolicy: 'FailForEtcd', deletionProtection: true },
-  { failurePolicy: 'FailForEtcd' },
-  { deletionProtection: true },
-  { enabled: true },
-])('autoProtect %j on Kubernetes 1.20 fails with that version, and names --kube-version', async (autoProtect) => {
-  const rendered = runHelm({ autoProtect }, 'template', join(ROOT, CHART), '--kube-version=1.20.0');
-  await expect(rendered).rejects.toMatchObject({
-    stderr: expect.stringMatching(/needs Kubernetes 1\.30 or newer, but Helm reports v1\.20\.0\. .*--kube-version/),
-  });
-});
-
-test.for([
-  ['the latest release', LATEST_RELEASE],
-  ['0.4.1', RELEASES['0.4.1']],
-] as const)(
-  'the defaults of %s, which --reuse-values keeps, render the same',
-  async ([, revision], { onTestFinished }) => {
-    const chart = await createTemporaryDirectory('reused-values');
-    onTestFinished(() => chart.remove());
-    await cp(join(ROOT, CHART), chart.path, { recursive: true });
-    await writeFile(join(chart.path, 'values.yaml'), await readEarlierFile(`${CHART}/values.yaml`, revision));
-    for (const values of [{}, { hostNetwork: { enabled: true } }, { mode: 'audit' }]) {
-      expect(await render(values, chart.path)).toEqual(await render(values));
-    }
-  },
-);

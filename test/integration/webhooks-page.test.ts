@@ -3,8 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { parseObjects } from '../../scripts/chart/samples.ts';
-import { ROOT } from '../deploy/manifests.ts';
+import { parseObjects, ROOT } from '../deploy/manifests.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readPage } from '../harness/docs/pages.ts';
 
@@ -65,7 +64,7 @@ test(`${PAGE} lists the webhooks that the README's command installs`, async () =
   const [, args = ''] = /^helm install (.*)$/m.exec(readPage('README.md')) ?? [];
   const template = ['template', ...args.split(' '), '--kube-version=1.34.0'];
   const { stdout } = await execa(await findHelmBinary(), template, { cwd: ROOT });
-  const rows = Object.values(parseObjects(stdout))
+  const rows = parseObjects(stdout)
     .flatMap((object) => z.array(webhookSchema).parse(object['webhooks'] ?? []))
     .toSorted((a, b) => toSortKey(a).localeCompare(toSortKey(b), 'en'))
     .map(formatRow)

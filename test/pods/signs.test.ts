@@ -8,7 +8,7 @@ import { matchConditions } from '../harness/guard/match-conditions.ts';
 import { MEMBERS, OTHERS, buildPod } from './shapes.ts';
 import { countCases } from '../fuzz/random.ts';
 
-const CONDITIONS = [matchConditions(0), matchConditions(1)] as const;
+const CONDITIONS = [matchConditions('pods'), matchConditions('statefulsets')] as const;
 
 function findExpression(webhook: 0 | 1, name: string): string {
   return CONDITIONS[webhook].find((one) => one.name === name)?.expression ?? '';

@@ -610,7 +610,7 @@ describe('updateStrategy: Recreate', () => {
     'the match conditions decide correctly whether to send %s to etcd-guard',
     (_, { operation, ...objects }, isSent) => {
       const variables = { request: { operation }, ...objects };
-      const results = matchConditions(1).map(({ expression }) => evaluate(expression, variables));
+      const results = matchConditions('statefulsets').map(({ expression }) => evaluate(expression, variables));
       expect(results.every(Boolean)).toBe(isSent);
     },
   );

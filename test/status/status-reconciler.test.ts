@@ -13,7 +13,13 @@ import {
 } from '../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../../src/kubernetes/guards/guard-resource.ts';
-import { LOOKS_LIKE_ETCD, NOT_HEALING, WAITS_FOR_GUARD } from '../../src/kubernetes/guards/protection.ts';
+import {
+  HEALING,
+  LOOKS_LIKE_ETCD,
+  NEED_NOT_WAIT,
+  NOT_HEALING,
+  WAITS_FOR_GUARD,
+} from '../../src/kubernetes/guards/protection.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import {
@@ -942,7 +948,7 @@ describe('pods that do not look like etcd', () => {
   });
 });
 
-/** As the component fail-for-etcd does, for namespaces with this label. */
+/** As the failure policy FailForEtcd does, for namespaces with this label. */
 function closeByName(protect: string): void {
   const { webhooks, ...others } = webhookObject();
   const closed = {
@@ -983,6 +989,25 @@ describe('names without "etcd", when the webhook fails closed only for names wit
     await start();
     expect(listConditions()).toContain(`Accepted=True/${reason}`);
     expect(readMessages()).not.toContain('evict kv-3');
+  });
+
+  test.each([
+    [WAITS_FOR_GUARD, NEED_NOT_WAIT, 'Ignore', 'NoEtcdInName'],
+    [WAITS_FOR_GUARD, NEED_NOT_WAIT, 'Fail', 'Accepted'],
+    [NOT_HEALING, HEALING, 'Ignore', 'NoEtcdInName'],
+    [NOT_HEALING, HEALING, 'Fail', 'Accepted'],
+  ])('depend on the other half: %s is closed, and %s with %s is %s', async (closed, other, policy, reason) => {
+    const { webhooks, ...others } = webhookObject();
+    const buildHalf = (name: string, failurePolicy: string) => ({
+      ...webhooks[0],
+      failurePolicy,
+      matchConditions: [{ name, expression: 'true' }],
+    });
+    const byBudget = { ...webhooks[0], failurePolicy: 'Ignore' };
+    api.put({ ...others, webhooks: [buildHalf(closed, 'Fail'), buildHalf(other, policy), byBudget] });
+    addPodOnClaim('kv-3', 'data-3');
+    await start();
+    expect(listConditions()).toContain(`Accepted=True/${reason}`);
   });
 
   test('are reported beside another warning', async () => {

@@ -47,9 +47,8 @@ spec:
               members can't fire.
             runbook: docs/runbooks/EtcdGuardStatusNotKept.md
         - alert: EtcdGuardNoLeader
-          expr: >-
-            max by (cluster, namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) ==
-            0
+          expr: |-
+            max by (cluster, namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 0
               unless on (cluster, namespace, guard)
                 max by (cluster, namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
               unless on (cluster, namespace, guard)
@@ -64,9 +63,8 @@ spec:
               members. Deletions and evictions of its pods are denied meanwhile.
             runbook: docs/runbooks/EtcdGuardNoLeader.md
         - alert: EtcdGuardVolumesOfAnotherCluster
-          expr: >-
-            max by (cluster, namespace, guard)
-            (last_over_time(etcdguard_volumes_of_another_cluster[3m])) == 1
+          expr: |-
+            max by (cluster, namespace, guard) (last_over_time(etcdguard_volumes_of_another_cluster[3m])) == 1
               unless on (cluster, namespace, guard)
                 max by (cluster, namespace, guard) (last_over_time(etcdguard_suspended[3m])) == 1
               unless on (cluster, namespace, guard)
@@ -92,9 +90,8 @@ spec:
               disarm it, even after its member is replaced.
             runbook: docs/runbooks/EtcdGuardAlarmRaised.md
         - alert: EtcdGuardNoDisruptionAllowed
-          expr: >-
-            max by (cluster, namespace, guard)
-            (last_over_time(etcdguard_cluster_disruptions_allowed[3m])) == 0
+          expr: |-
+            max by (cluster, namespace, guard) (last_over_time(etcdguard_cluster_disruptions_allowed[3m])) == 0
               and on (cluster, namespace, guard)
                 max by (cluster, namespace, guard) (last_over_time(etcdguard_cluster_has_leader[3m])) == 1
               and on (cluster, namespace, guard)
@@ -164,7 +161,7 @@ spec:
               still exist. Any of them can be deleted.
             runbook: docs/runbooks/EtcdGuardSuspended.md
         - alert: EtcdGuardWebhookNotCalled
-          expr: >-
+          expr: |-
             max by (cluster, namespace, guard) (max_over_time(etcdguard_guarded_pods[3m])) > 0
               and on (cluster, namespace, guard)
                 last_over_time(etcdguard_condition_not_true{reason=~"WebhookNotRegistered|NamespaceNotLabelled"}[3m])
@@ -178,7 +175,7 @@ spec:
               has lacked the label that the webhook selects. Any of the pods can be deleted.
             runbook: docs/runbooks/EtcdGuardWebhookNotCalled.md
         - alert: EtcdGuardRepairUnfinished
-          expr: >-
+          expr: |-
             max by (cluster, namespace, guard, reason) (
               last_over_time(etcdguard_condition_not_true{reason=~"RestoreUnfinished|ReplacementUnfinished"}[3m])
             )
@@ -193,7 +190,7 @@ spec:
               off.
             runbook: docs/runbooks/EtcdGuardRepairUnfinished.md
         - alert: EtcdGuardNotInForce
-          expr: >-
+          expr: |-
             max by (cluster, namespace, guard) (last_over_time(etcdguard_guarded_pods[3m])) > 0
               and on (cluster, namespace, guard)
                 max by (cluster, namespace, guard) (last_over_time(etcdguard_in_force[3m])) == 0
@@ -212,9 +209,8 @@ spec:
               it can't reach etcd.
             runbook: docs/runbooks/EtcdGuardNotInForce.md
         - alert: EtcdGuardUnguardedPods
-          expr: >-
-            max by (cluster, namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m])) >
-            0
+          expr: |-
+            max by (cluster, namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m])) > 0
               unless
                 max by (cluster, namespace) (last_over_time(etcdguard_unguarded_pods{reason=""}[3m]))
                   <= sum by (cluster, namespace) (
@@ -230,7 +226,7 @@ spec:
               EtcdGuard is missing, or its selector does not match.
             runbook: docs/runbooks/EtcdGuardUnguardedPods.md
         - alert: EtcdGuardAutoProtectIncomplete
-          expr: >-
+          expr: |-
             sum by (cluster, reason) (
               max by (cluster, namespace, reason) (last_over_time(etcdguard_unguarded_pods{reason!="", reason!="OptedOut"}[3m]))
                 and on (cluster, namespace, reason) last_over_time(etcdguard_unguarded_pods[3m] offset 10m)
@@ -257,7 +253,7 @@ spec:
               etcd.
             runbook: docs/runbooks/EtcdGuardDenialsStorm.md
         - alert: EtcdGuardUnverifiable
-          expr: >-
+          expr: |-
             sum by (cluster, namespace, guard) (
               increase(etcdguard_admission_requests_total{reason="Unverifiable", dry_run="false"}[15m])
             ) > 4
@@ -272,11 +268,10 @@ spec:
               were denied or, if policy.unknown permits it, allowed without a check.'
             runbook: docs/runbooks/EtcdGuardUnverifiable.md
         - alert: EtcdGuardBreakGlassUsed
-          expr: >-
+          expr: |-
             sum by (cluster, namespace, guard) (increase(etcdguard_break_glass_total[15m])) > 0
               or
-            sum by (cluster, namespace, guard)
-            (increase(etcdguard_claim_reviews_total{reason="BreakGlass"}[15m])) > 0
+            sum by (cluster, namespace, guard) (increase(etcdguard_claim_reviews_total{reason="BreakGlass"}[15m])) > 0
               or
             sum by (cluster, namespace, guard) (
               (etcdguard_break_glass_total or etcdguard_claim_reviews_total{reason="BreakGlass"})
@@ -292,7 +287,7 @@ spec:
               are back.
             runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
         - alert: EtcdGuardReviewSkipped
-          expr: >-
+          expr: |-
             sum by (cluster, name) (
               increase(apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}[15m]) > 0
                 or
@@ -336,7 +331,7 @@ spec:
               deletions in protected namespaces are denied, even for pods that don't run etcd.
             runbook: docs/runbooks/EtcdGuardInternalErrors.md
         - alert: EtcdGuardReviewsSlow
-          expr: >-
+          expr: |-
             histogram_quantile(0.99,
               sum by (cluster, le, operation) (rate(etcdguard_admission_duration_seconds_bucket[5m]))
             ) > 5
@@ -350,7 +345,7 @@ spec:
               without a check (Ignore).
             runbook: docs/runbooks/EtcdGuardReviewsSlow.md
         - alert: EtcdGuardEtcdCallsSlow
-          expr: >-
+          expr: |-
             histogram_quantile(0.9,
               sum by (cluster, le, method) (
                 rate(etcdguard_etcd_request_duration_seconds_bucket{outcome="ok", method!="MoveLeader"}[10m])
@@ -365,9 +360,8 @@ spec:
               are slow disks and distant members. Deletions may be denied as Unverifiable.
             runbook: docs/runbooks/EtcdGuardEtcdCallsSlow.md
         - alert: EtcdGuardEtcdCallsTimeOut
-          expr: >-
-            sum by (cluster, method)
-            (rate(etcdguard_etcd_request_duration_seconds_count{outcome="timeout"}[10m]))
+          expr: |-
+            sum by (cluster, method) (rate(etcdguard_etcd_request_duration_seconds_count{outcome="timeout"}[10m]))
               /
             sum by (cluster, method) (rate(etcdguard_etcd_request_duration_seconds_count[10m]))
               > 0.4

@@ -91,7 +91,7 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid E
       "label each member's pod with etcd-guard.io/role (leader, follower or learner), for admission policies, which can't query etcd; requires the permission to patch pods",
     '--injection':
       'apply spec.inject to new pods, at `/mutate`, and maintain their readiness gates; requires the component injection (docs/protect/injection.md)',
-    '--auto-protect': 'create an EtcdGuard for each etcd cluster that has none; requires the component auto-protect',
+    '--auto-protect': 'create an EtcdGuard for each etcd cluster that has none. The manifests set this flag by default',
     '--auto-protect-secrets':
       'let auto-protect read all Secrets to find certificates and passwords. No password is then sent to `members.addresses`. Requires the component auto-protect-secrets',
     '--auto-protect-deletion-protection': 'turn on deletion protection in the EtcdGuards that auto-protect creates',

@@ -82,25 +82,21 @@ export interface WebhookScope {
 }
 
 const MATCH_ALL_RULE = { apiGroups: ['*'], operations: ['*'], resources: ['*'] };
-/**
- * Selects the protected namespaces. Users set the value `enabled`, and etcd-guard itself sets `auto`. In a namespace
- * labelled `auto`, pods can by default be deleted while the webhook is down.
- */
+/** Selects the protected namespaces. Users set the value `enabled`, and etcd-guard itself sets `auto`. */
 const PROTECTED_NAMESPACE_SELECTOR = {
   matchExpressions: [{ key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled', 'auto'] }],
 };
-/**
- * The name of the match condition by which the API server filters for pods that look like etcd. See
- * deploy/webhook/components/etcd-only.
- */
+
+// The names of match conditions in deploy/chart/templates/60-webhook.yaml.
+
+/** Filters for pods that look like etcd. */
 export const LOOKS_LIKE_ETCD = 'looks-like-etcd';
-/**
- * The name of the match condition by which the API server picks the requests that wait for a guard that is down. See
- * deploy/webhook/components/fail-for-etcd.
- */
+/** These two split the requests in namespaces labelled `auto` into etcd's and the others. */
 export const WAITS_FOR_GUARD = 'waits-for-guard';
-/** Its condition for pods in namespaces labelled `enabled`, where only claims are picked by name. */
+export const NEED_NOT_WAIT = 'need-not-wait-for-guard';
+/** These two split the requests about pods in namespaces labelled `enabled`, where only claims are picked by name. */
 export const NOT_HEALING = 'not-healing';
+export const HEALING = 'healing';
 
 /** Returns the webhook to assume if the configuration can't be read or parsed. */
 function buildAssumedWebhook(endpoint: keyof typeof PATHS): Webhook {
@@ -202,8 +198,9 @@ export function listClosedByName(scope: WebhookScope, { labels }: NamespaceLabel
   const webhooks = scope.webhooks.filter(({ namespaceSelector }) => matchesLabels(namespaceSelector, labels));
   const closed = webhooks.filter(({ failurePolicy }) => failurePolicy !== 'Ignore');
   const conditions = new Set(closed.flatMap(({ matchConditions }) => matchConditions.map(({ name }) => name)));
-  if (conditions.has(WAITS_FOR_GUARD)) return ['evictions', 'claims'];
-  return conditions.has(NOT_HEALING) ? ['claims'] : [];
+  // With the failure policy Fail, both halves of a webhook fail closed, so names don't matter.
+  if (conditions.has(WAITS_FOR_GUARD) && !conditions.has(NEED_NOT_WAIT)) return ['evictions', 'claims'];
+  return conditions.has(NOT_HEALING) && !conditions.has(HEALING) ? ['claims'] : [];
 }
 
 /** Returns why the webhook is not called in a namespace, or null if it is. */

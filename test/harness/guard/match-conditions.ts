@@ -3,17 +3,13 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 
 const conditionSchema = z.object({ name: z.string(), expression: z.string() });
-const patchesSchema = z.array(z.object({ path: z.string(), value: z.unknown() }));
+const webhookSchema = z.object({ name: z.string(), matchConditions: z.array(conditionSchema).default([]) });
 
 export type MatchCondition = z.infer<typeof conditionSchema>;
 
-/** Returns the match conditions of a webhook, as shipped in `deploy`. */
-export function matchConditions(webhook: 0 | 1): readonly MatchCondition[] {
-  return ['match-conditions', 'etcd-only'].flatMap((component) => {
-    const path = `../../../deploy/webhook/components/${component}/${component}.yaml`;
-    const patches = patchesSchema.parse(parse(readFileSync(new URL(path, import.meta.url), 'utf8')));
-    return patches
-      .filter((patch) => patch.path.startsWith(`/webhooks/${webhook}/matchConditions`))
-      .flatMap(({ value }) => conditionSchema.or(z.array(conditionSchema)).parse(value));
-  });
+/** Returns the match conditions of a webhook, as shipped in `deploy`. Its name is given without the domain. */
+export function matchConditions(webhook: string): readonly MatchCondition[] {
+  const text = readFileSync(new URL('../../../deploy/webhook/60-webhook.yaml', import.meta.url), 'utf8');
+  const { webhooks } = z.object({ webhooks: z.array(webhookSchema) }).parse(parse(text));
+  return webhookSchema.parse(webhooks.find(({ name }) => name === `${webhook}.etcd-guard.io`)).matchConditions;
 }
