@@ -4,8 +4,8 @@
 #
 #   scripts/kubectl.sh [--help]
 #
-# The one in KUBEBUILDER_ASSETS if that is set, and otherwise the one in the PATH. If it is missing or too old, the
-# one of scripts/kubernetes.sh.
+# The one in KUBEBUILDER_ASSETS if that is set, and otherwise the one in the PATH. If the latter is missing or too old,
+# the one of scripts/kubernetes.sh.
 # Exit code: 2 if KUBEBUILDER_ASSETS names what can't be used, 3 if there is none.
 set -euo pipefail
 
@@ -23,7 +23,5 @@ take_if_new_enough() {
 
 # The tests set the variable, so that they don't depend on the machine's kubectl.
 [ -n "${KUBEBUILDER_ASSETS:-}" ] || take_if_new_enough "$(command -v kubectl)"
-for assets in "${KUBEBUILDER_ASSETS:-}" ''; do
-  found="$(KUBEBUILDER_ASSETS="$assets" "$root/scripts/kubernetes.sh")" || exit
-  take_if_new_enough "$found/kubectl"
-done
+found="$("$root/scripts/kubernetes.sh")"
+printf '%s\n' "$found/kubectl"

@@ -30,9 +30,10 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
 . "$root/scripts/lib/programs.sh"
 
 release=1.34.3 # conda-forge/kubernetes-server
-oldest=1.20.3
-# Of the same minor version as the release.
+oldest=1.30.3
+# Of the same minor versions as those two.
 envtest=1.34.1
+oldest_envtest=1.30.0
 envtest_url=https://github.com/kubernetes-sigs/controller-tools/releases/download
 programs="${KUBE_CACHE:-$programs}"
 
@@ -41,7 +42,7 @@ wanted='kube-apiserver kubectl'
 
 for argument in "$@"; do
   case "$argument" in
-    --oldest) release="$oldest" envtest="$oldest" KUBEBUILDER_ASSETS='' ;;
+    --oldest) release="$oldest" envtest="$oldest_envtest" KUBEBUILDER_ASSETS='' ;;
     # About 200 MiB in a minute or two.
     --quick | --no-build) programs_slowest=1500000 ;;
     *) setup_usage "$argument" ;;

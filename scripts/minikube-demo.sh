@@ -177,7 +177,7 @@ replace_guard() {
     earlier="${earlier:-not known}"
   fi
   before="$(list_running_images)"
-  story_install_guard "$(story_folder webhook)"
+  story_install_guard deploy/webhook
   if [ -n "$earlier" ]; then
     story_run rollout restart -n etcd-guard deployment/etcd-guard
     story_wait_for_guard
@@ -212,8 +212,9 @@ if [ -n "$down" ]; then take_down; exit 0; fi
 . "$root/scripts/lib/cluster-story.sh"
 check_programs
 start
+story_require_kubernetes
 build_and_load
 replace_guard
-story_install_etcd "$(story_folder etcd)"
+story_install_etcd deploy/etcd
 story_tell
 print_commands_to_try

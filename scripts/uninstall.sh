@@ -78,12 +78,6 @@ check_removed() {
   done
 }
 
-# The server's resource types, in the plural. Empty if they are unknown.
-served=''
-
-# serves TYPE: false if the server lacks that resource type. If that is unknown, such objects may exist.
-serves() { [ -z "$served" ] || grep -qE "^${1%y}(s|ies)\." <<<"$served"; }
-
 # Prints "NAMESPACE NAME" of each Role from `etcd-guard init` that is bound only to etcd-guard. If these stayed, anyone
 # who created the namespace etcd-guard again could read their Secrets.
 list_roles_from_init() {
@@ -96,8 +90,6 @@ list_roles_from_init() {
 
 if [ -z "$dry_run" ]; then
   "${kubectl[@]}" get namespaces >/dev/null || { say 'kubectl has failed (see above): nothing was changed'; exit 1; }
-  # If an aggregated API is down, kubectl fails, but still lists the other types.
-  served="$("${kubectl[@]}" api-resources -o name)" || true
 fi
 
 remove 'the webhook configurations: deletions of pods and changes of locked objects may still be denied' \
@@ -114,15 +106,13 @@ remove 'the mutating webhook configuration' mutatingwebhookconfiguration etcd-gu
 # Deletion protection and the fallback policy (deploy/webhook/components/role-floor), if they are installed.
 # They go before the CRD: without it the first of them would refuse to delete labelled namespaces and their PVCs.
 for type in validatingadmissionpolicybinding validatingadmissionpolicy; do
-  if serves "$type"; then
-    remove "the $type" "$type" --ignore-not-found \
-      {deletion-protection-or-missing-crd,deletion-protection,leader-floor}.etcd-guard.io
-  fi
+  remove "the $type" "$type" --ignore-not-found \
+    {deletion-protection-or-missing-crd,deletion-protection,leader-floor}.etcd-guard.io
 done
 
 # API Priority and Fairness (deploy/webhook/components/flow-control), if it is installed.
 for type in flowschema prioritylevelconfiguration; do
-  if serves "$type"; then remove "the $type" "$type" etcd-guard --ignore-not-found; fi
+  remove "the $type" "$type" etcd-guard --ignore-not-found
 done
 
 remove 'the namespace etcd-guard' namespace etcd-guard --ignore-not-found
@@ -132,9 +122,7 @@ remove 'the cluster-wide permissions' clusterrolebinding,clusterrole --ignore-no
 
 # These policies limit auto-protect's permissions, so they go after those.
 for type in validatingadmissionpolicybinding validatingadmissionpolicy; do
-  if serves "$type"; then
-    remove "the $type" "$type" auto-protect-{namespaces,guards}.etcd-guard.io --ignore-not-found
-  fi
+  remove "the $type" "$type" auto-protect-{namespaces,guards}.etcd-guard.io --ignore-not-found
 done
 
 if [ -z "$keep_guards" ]; then
@@ -153,17 +141,7 @@ if [ -z "$keep_guards" ]; then
     run 'the labels on namespaces' label namespaces -l "$label" "$label-"
     removed+=("namespaces -l $label")
   done
-  # One namespace at a time, since label has no -A before kubectl 1.21.
-  namespaces=()
-  if [ -n "$dry_run" ]; then
-    namespaces=(NAMESPACE)
-  else
-    read -ra namespaces < <("${kubectl[@]}" get pods -A -l etcd-guard.io/role \
-      -o 'jsonpath={.items[*].metadata.namespace}' | tr ' ' '\n' | sort -u | tr '\n' ' ') || true
-  fi
-  for namespace in ${namespaces[@]+"${namespaces[@]}"}; do
-    run 'the labels on pods' label pods -n "$namespace" -l etcd-guard.io/role etcd-guard.io/role-
-  done
+  run 'the labels on pods' label pods -A -l etcd-guard.io/role etcd-guard.io/role-
   removed+=('pods -A -l etcd-guard.io/role')
 fi
 

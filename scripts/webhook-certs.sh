@@ -136,8 +136,7 @@ sign_with_own_ca() {
 sign_by_cluster() {
   cp -- "$ca_file" "$work/ca.crt"
   request="$base-$(openssl rand -hex 4)"
-  # expirationSeconds is known from 1.22 on; older servers ignore it.
-  "${kubectl[@]}" create --validate=false -f - >/dev/null <<END || { request=''; die 'the request was not accepted'; }
+  "${kubectl[@]}" create -f - >/dev/null <<END || { request=''; die 'the request was not accepted'; }
 apiVersion: certificates.k8s.io/v1
 kind: CertificateSigningRequest
 metadata:

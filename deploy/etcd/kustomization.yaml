@@ -1,7 +1,6 @@
 # kubectl apply -k deploy/etcd
 #
-# Install etcd-guard first, because it provides the EtcdGuard CRD. Requires Kubernetes 1.21 or newer; for older
-# versions, use deploy/overlays/etcd/legacy. This file uses only fields that kustomize 2.0 supports.
+# Install etcd-guard first, because it provides the EtcdGuard CRD.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,7 +1,6 @@
 import { getClaimName, CLAIMS } from '../../test/harness/kubernetes/claims.ts';
 import type { EtcdCluster } from '../../test/harness/etcd/etcd-cluster.ts';
 import type { KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
-import { hasAdmissionPolicies } from '../../test/harness/kubernetes/server-abilities.ts';
 import { until } from '../../test/harness/processes/until.ts';
 import { printChapter, check, printCommand, printOutput, printRemark } from './narration.ts';
 import { formatCommand, type Command, type Shell } from './shell.ts';
@@ -35,10 +34,6 @@ export async function showDeletionProtection(parts: Parts): Promise<void> {
     return status?.['leader'] === undefined;
   });
   await showRefusal(parts, `${CLAIMS}/${claim}`, 'pvc', claim);
-  if (!(await hasAdmissionPolicies(api))) {
-    printRemark('On Kubernetes 1.30 and newer, the EtcdGuard and the namespace are protected too.');
-    return;
-  }
   // An API server may take half a minute to put a policy about a new kind in force.
   const isRefused = () =>
     api.admin.delete(GUARD, { dryRun: ['All'] }).then(

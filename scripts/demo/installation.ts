@@ -1,17 +1,12 @@
-import { copyFile, mkdir, writeFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { stringify } from 'yaml';
 import { z } from 'zod';
 import { PROTECTED } from '../../test/harness/guard/admission-webhook.ts';
 import type { KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
-import { hasAdmissionPolicies, hasCel } from '../../test/harness/kubernetes/server-abilities.ts';
 import type { Guard } from './guard.ts';
 
 const DEPLOY = fileURLToPath(new URL('../../deploy/', import.meta.url));
 const RESOURCES = ['webhook/10-crd.yaml', 'webhook/20-rbac.yaml'];
-/** For servers that know no CEL. */
-const WITHOUT_CEL = 'overlays/webhook/legacy/crd-without-cel.yaml';
 const POLICY = 'webhook/components/deletion-protection/policy.yaml';
 const CRD = 'etcdguards.etcd-guard.io';
 
@@ -26,29 +21,14 @@ export async function readVersion({ admin }: KubeApiserver): Promise<string> {
 }
 
 /** Installs the CRD, the admission policy and the shipped RBAC. Returns a kubeconfig with exactly those permissions. */
-export async function install(api: KubeApiserver, directory: string): Promise<string> {
-  const patch = {
-    path: basename(WITHOUT_CEL),
-    target: {
-      group: 'apiextensions.k8s.io',
-      version: 'v1',
-      kind: 'CustomResourceDefinition',
-      name: CRD,
-    },
-  };
-  const kustomization = {
-    resources: RESOURCES.map((file) => basename(file)),
-    ...(!(await hasCel(api)) && { patchesJson6902: [patch] }),
-  };
-  const folder = join(directory, 'install');
-  await mkdir(folder);
-  for (const file of [...RESOURCES, WITHOUT_CEL]) {
-    await copyFile(join(DEPLOY, file), join(folder, basename(file)));
+export async function install(api: KubeApiserver): Promise<string> {
+  const version = await readVersion(api);
+  if (Number(version.split('.')[1]) < 30) {
+    throw new Error(`etcd-guard needs Kubernetes 1.30 or newer, but KUBEBUILDER_ASSETS has ${version}`);
   }
-  await writeFile(join(folder, 'kustomization.yaml'), stringify(kustomization));
-  await kubectl(api, 'apply', '-k', folder);
+  await kubectl(api, 'apply', ...RESOURCES.map((file) => `--filename=${join(DEPLOY, file)}`));
   await kubectl(api, 'wait', '--for=condition=Established', `crd/${CRD}`, '--timeout=20s');
-  if (await hasAdmissionPolicies(api)) await kubectl(api, 'apply', '-f', join(DEPLOY, POLICY));
+  await kubectl(api, 'apply', '-f', join(DEPLOY, POLICY));
   return api.writeKubeconfig({ user: GUARD_USER });
 }
 

@@ -54,7 +54,7 @@ export class KubernetesStage implements Stage {
 
   static async start(parts: Parts): Promise<KubernetesStage> {
     const { api, etcd, directory } = parts;
-    const kubeconfig = await install(api, directory);
+    const kubeconfig = await install(api);
     const guard = await Guard.start({
       directory,
       args: [`--kubeconfig=${kubeconfig}`],

@@ -12,9 +12,10 @@
 #   root=$PWD
 #   kubectl=(kubectl --context my-cluster)
 #   . scripts/lib/cluster-story.sh
-#   story_install_guard "$(story_folder webhook)"   # or a folder of yours, such as an overlay with your registry
+#   story_require_kubernetes
+#   story_install_guard deploy/webhook              # or a folder of yours, such as an overlay with your registry
 #   story_wait_for_guard
-#   story_install_etcd "$(story_folder etcd)"
+#   story_install_etcd deploy/etcd
 #   story_tell
 #   story_remove                                    # etcd-guard, all EtcdGuards, and the namespace etcd with its data
 
@@ -118,27 +119,14 @@ story_fail_on_crash_loop() {
 
 # --- the state of the cluster ---
 
-# story_serves webhook|etcd: whether the server supports everything in deploy/webhook or deploy/etcd.
-story_serves() {
-  case "$1" in
-    webhook) [ "$(story_ask get --raw /openapi/v2 | grep -c x-kubernetes-validations)" -gt 0 ] ;;
-    etcd) [ "$(story_ask api-versions | grep -cx policy/v1)" -gt 0 ] ;;
-  esac
-}
-
-# story_folder webhook|etcd: prints the folder that suits this server, relative to the repository.
-story_folder() {
-  if story_serves "$1"; then
-    printf 'deploy/%s\n' "$1"
-  else
-    printf 'deploy/overlays/%s/legacy\n' "$1"
+# story_require_kubernetes: exits if the server is too old. kubectl would install only a part of etcd-guard there.
+story_require_kubernetes() {
+  local minor
+  minor="$(story_ask get --raw /version | sed -n 's/.*"minor": *"\([0-9][0-9]*\).*/\1/p')"
+  if [ -n "$minor" ] && [ "$minor" -lt 30 ]; then
+    printf '%s: etcd-guard needs Kubernetes 1.30 or newer, but this cluster has 1.%s\n' "${0##*/}" "$minor" >&2
+    exit 1
   fi
-}
-
-# story_get_eviction_version: prints the server's apiVersion of Evictions, such as policy/v1.
-story_get_eviction_version() {
-  story_ask get --raw /api/v1 |
-    sed -n 's|.*"name":"pods/eviction"[^}]*"group":"\([^"]*\)","version":"\([^"]*\)".*|\1/\2|p'
 }
 
 # story_describe_pods NAMESPACE APP: prints in one line why each pod waits, or whether it is ready.
@@ -226,7 +214,7 @@ story_wait_until_back() {
 
 # --- installing ---
 
-# story_install_guard FOLDER: relative to the repository, such as the one that story_folder prints.
+# story_install_guard FOLDER: relative to the repository, such as deploy/webhook.
 story_install_guard() {
   story_announce 'Install etcd-guard'
   (cd "$root" && story_run apply -k "$1") || exit 1
@@ -325,7 +313,7 @@ story_evict_leader() {
   leader="$(story_get_leader)"
   uid="$(story_get_uid "$leader")"
   story_announce 'Evicting the leader, as a drain does, moves leadership first'
-  eviction="{\"apiVersion\":\"$(story_get_eviction_version)\",\"kind\":\"Eviction\","
+  eviction='{"apiVersion":"policy/v1","kind":"Eviction",'
   eviction+="\"metadata\":{\"name\":\"$leader\",\"namespace\":\"$story_namespace\"}}"
   printf "$ echo '%s' |\n" "$eviction"
   story_evict "$leader" "$eviction"

@@ -22,8 +22,6 @@ export interface ActorContext {
   readonly name: string;
   readonly client: KubeClient;
   readonly pods: Pods;
-  /** The apiVersion of Evictions, such as `policy/v1`. */
-  readonly policy: string;
   readonly history: History;
   readonly random: SeededRandom;
   /** The member that leads, as far as anybody knows. */
@@ -79,7 +77,7 @@ export class Actor {
   }
 
   async #send(deed: Action, pod: string): Promise<void> {
-    const { client, pods, random, policy } = this.#context;
+    const { client, pods, random } = this.#context;
     const path = pods.getPath(pod);
     const gracePeriodSeconds = random.pickBetween(1, 10);
     switch (deed) {
@@ -99,7 +97,7 @@ export class Actor {
       case 'evict':
       case 'evict-dry-run':
         await client.requestText('POST', `${path}/eviction`, {
-          apiVersion: policy,
+          apiVersion: 'policy/v1',
           kind: 'Eviction',
           metadata: { name: pod, namespace: NAMESPACE },
           deleteOptions: {

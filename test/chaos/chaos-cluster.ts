@@ -7,7 +7,6 @@ import { GUARD_USER, install, readShippedWebhooks } from '../harness/installatio
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
-import { readEvictionVersion } from '../harness/kubernetes/server-abilities.ts';
 import { statefulSet } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 import { Claims } from './claims.ts';
@@ -48,8 +47,6 @@ export class ChaosCluster {
   readonly clients: EtcdClients;
   readonly membership: Membership;
   readonly namespaces: boolean;
-  /** The apiVersion of Evictions, such as `policy/v1`. */
-  readonly policy: string;
   readonly #everyMember: Member[];
   readonly #over = new AbortController();
   readonly #work: Promise<void>[];
@@ -65,7 +62,6 @@ export class ChaosCluster {
     this.clients = init.clients;
     this.membership = init.membership;
     this.namespaces = init.network.namespaces;
-    this.policy = init.policy;
     this.#everyMember = init.everyMember;
     this.#removals = init.removals;
     this.#work = [this.#readLogs(), this.#watchLedger(init.history)];
@@ -125,7 +121,6 @@ export class ChaosCluster {
       clients,
       membership,
       history,
-      policy: await readEvictionVersion(api),
       removals: [() => directory.remove(), () => built.remove()],
     });
     await chaosCluster.#bringUp();
@@ -237,7 +232,6 @@ interface Parts {
   readonly clients: EtcdClients;
   readonly membership: Membership;
   readonly history: History;
-  readonly policy: string;
   readonly removals: readonly (() => Promise<void>)[];
 }
 

@@ -114,7 +114,6 @@ export class Run {
       name: `${name} (${user})`,
       client: await chaosCluster.api.createClient({ user, groups }),
       pods: chaosCluster.pods,
-      policy: chaosCluster.policy,
       history: this.#history,
       random: SeededRandom.for(this.#options.seed, `round ${round} ${name}`),
       leader: () => chaosCluster.getLeader(),

@@ -62,16 +62,6 @@ describe('the deploy folder', () => {
     expect(components.map((path) => kinds.get(path))).toEqual(components.map(() => 'Component'));
   });
 
-  test.each(['webhook', 'etcd', 'overlays/webhook/legacy', 'overlays/etcd/legacy'])(
-    '%s can be read by the kustomize of kubectl 1.20 and older',
-    (path) => {
-      const known = new Set(['apiVersion', 'kind', 'resources', 'bases', 'patchesJson6902', 'images']);
-      const { fields, resources } = readKustomization(path);
-      expect(fields.filter((field) => !known.has(field))).toEqual([]);
-      expect(resources.filter((name) => !name.endsWith('.yaml'))).toEqual([]);
-    },
-  );
-
   test.each([
     ['webhook', 'webhook/40-deployment.yaml'],
     ['etcd', 'etcd/30-statefulset.yaml'],
@@ -227,7 +217,7 @@ describe('the webhook configuration', () => {
 
   test('matches the one that the tests register, except for its address and namespace selector', () => {
     const { clientConfig, namespaceSelector, matchPolicy, ...rest } = shipped;
-    expect({ ...rest, admissionReviewVersions: tested['admissionReviewVersions'] }).toEqual({
+    expect(rest).toEqual({
       ...tested,
       clientConfig: undefined,
       namespaceSelector: undefined,

@@ -10,11 +10,6 @@ import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
-import {
-  readEvictionVersion,
-  hasAdmissionPolicies,
-  hasMatchConditions,
-} from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 
 const COLLECTOR = 'system:serviceaccount:kube-system:pod-garbage-collector';
@@ -109,12 +104,7 @@ describe('while etcd-guard is not running', () => {
   test("the role floor refuses the leader's deletion until break-glass is set or its binding is deleted", async () => {
     const policy = findOnly(objects, 'ValidatingAdmissionPolicy');
     const binding = findOnly(objects, 'ValidatingAdmissionPolicyBinding');
-    const taken = await api.apply(policy, binding).then(
-      () => true,
-      () => false,
-    );
-    expect(taken).toBe(await hasAdmissionPolicies(api));
-    if (!taken) return;
+    await api.apply(policy, binding);
     await waitForExitCode(1);
     const { stderr } = await remove('etcd-0');
     expect(stderr).toContain(`${KEPT}etcd-0 is labelled etcd-guard.io/role: leader. Reason: LeaderProtected. `);
@@ -138,11 +128,7 @@ describe('while etcd-guard is not running', () => {
   });
 
   describe('the role floor', () => {
-    let isThere: boolean;
-
     beforeAll(async () => {
-      isThere = await hasAdmissionPolicies(api);
-      if (!isThere) return;
       await placePods();
       await api.apply(findOnly(objects, 'ValidatingAdmissionPolicy'));
       await api.apply(findOnly(objects, 'ValidatingAdmissionPolicyBinding'));
@@ -176,7 +162,7 @@ describe('while etcd-guard is not running', () => {
         (end): [string, Deletion] => [`until ${JSON.stringify(end)}`, breakGlass(end)],
       ),
     ])('protects a leader %s', async (_what, deletion) => {
-      expect(await isOneRefused(deletion)).toBe(isThere);
+      expect(await isOneRefused(deletion)).toBe(true);
     });
 
     test.each<[string, Deletion]>([
@@ -204,7 +190,7 @@ describe('while etcd-guard is not running', () => {
       const metadata = { name: namespace, labels: PROTECTED };
       await api.apply({ apiVersion: 'v1', kind: 'Namespace', metadata });
       await place({ name: 'etcd-0', namespace, labels: { 'etcd-guard.io/role': 'leader' } });
-      expect(await isRefused('alice', pod)).toBe(isThere);
+      expect(await isRefused('alice', pod)).toBe(true);
       await api.admin.delete(`/api/v1/namespaces/${namespace}`);
       // The API server applies the change with a delay.
       await until('its pod can go', async () => !(await isRefused('alice', pod)));
@@ -228,14 +214,11 @@ describe('while etcd-guard is not running', () => {
     expect(await canClear('etcd-1')).toBe(false);
     await api.admin.patch(`${PODS}/etcd-1/status`, { status: { phase: 'Failed' } });
     expect((await remove('etcd-1')).exitCode).toBe(1);
-    const isCleared = await canClear('etcd-1');
-    expect(isCleared).toBe(await hasMatchConditions(api));
-    if (isCleared) {
-      // The pods' nodes don't exist, so the real pod garbage collector marks the other pod as Failed and deletes it.
-      const manager = await api.startControllerManager(['pod-garbage-collector-controller']);
-      await waitUntilGone(api, `${PODS}/etcd-0`, 120_000);
-      await manager.kill();
-    }
+    expect(await canClear('etcd-1')).toBe(true);
+    // The pods' nodes don't exist, so the real pod garbage collector marks the other pod as Failed and deletes it.
+    const manager = await api.startControllerManager(['pod-garbage-collector-controller']);
+    await waitUntilGone(api, `${PODS}/etcd-0`, 120_000);
+    await manager.kill();
     await api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard');
     await placePods();
     await waitForExitCode(0);
@@ -247,7 +230,7 @@ describe('while etcd-guard is not running', () => {
     await waitForExitCode(1);
     expect((await remove('etcd-0')).stderr).toContain('failed calling webhook "pods.etcd-guard.io"');
     const eviction = {
-      apiVersion: await readEvictionVersion(api),
+      apiVersion: 'policy/v1',
       kind: 'Eviction',
       metadata: { name: 'etcd-0', namespace: 'default' },
     };
@@ -259,7 +242,7 @@ describe('while etcd-guard is not running', () => {
       () => true,
       () => false,
     );
-    expect(ends).toBe(await hasMatchConditions(api));
+    expect(ends).toBe(true);
     await api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard');
     await waitForExitCode(0);
   });
@@ -294,8 +277,8 @@ describe('while etcd-guard is not running', () => {
     await until('changes of StatefulSets are reviewed', () => canScale(2));
     expect(await canScale(0)).toBe(true);
     expect(await isWebhookAsked('delete', 'statefulset/db')).toBe(true);
-    expect(await canScale(4)).toBe(!(await hasMatchConditions(api)));
-    expect(await isWebhookAsked('label', 'statefulset/db', 'seen=1')).toBe(!(await hasMatchConditions(api)));
+    expect(await canScale(4)).toBe(false);
+    expect(await isWebhookAsked('label', 'statefulset/db', 'seen=1')).toBe(false);
 
     await api.kubectl('delete', ...configuration);
     await until('it can go', () => api.admin.delete(path).then(() => true));

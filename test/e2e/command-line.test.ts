@@ -20,7 +20,6 @@ import { startGate, findFreePort, type Gate } from '../harness/network/loopback.
 import { ManagedProcess } from '../harness/processes/managed-process.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
-import { readBudgetVersion } from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 
 const NAMESPACE = 'shop';
@@ -375,10 +374,9 @@ describe('the command line against a cluster', () => {
     test('reports a refusal by a PDB', async () => {
       const { follower } = await readRoles();
       // No controller computes the PodDisruptionBudget's status, so it allows no eviction.
-      const version = await readBudgetVersion(api);
-      const budgets = `/apis/${version}/namespaces/${NAMESPACE}/poddisruptionbudgets`;
+      const budgets = `/apis/policy/v1/namespaces/${NAMESPACE}/poddisruptionbudgets`;
       await api.admin.create(budgets, {
-        apiVersion: version,
+        apiVersion: 'policy/v1',
         kind: 'PodDisruptionBudget',
         metadata: { name: 'etcd', namespace: NAMESPACE },
         spec: { minAvailable: 3, selector: { matchLabels: { app: 'etcd' } } },

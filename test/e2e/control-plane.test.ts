@@ -2,7 +2,6 @@ import { execa } from 'execa';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { ControlPlane } from '../harness/workloads/control-plane.ts';
-import { readBudgetVersion } from '../harness/kubernetes/server-abilities.ts';
 
 const WRITE_EVERY_MS = 150;
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
@@ -87,7 +86,6 @@ describe(
 
     test('is recognised by init, whose output the API server accepts', async () => {
       const { api } = plane.cluster;
-      const budgets = await readBudgetVersion(api);
       const { stdout, stderr } = plane.proposal;
       expect(stderr).toContain('control plane: etcd of kubeadm on cp-1, cp-2, cp-3\n');
       const applied = await api.kubectlWith(stdout, 'apply', '--dry-run=server', '-f', '-');
@@ -96,7 +94,7 @@ describe(
         'namespace/etcd-control-plane',
         'deployment.apps/etcd-stand-in',
         'etcdguard.etcd-guard.io/etcd',
-        ...(budgets === 'policy/v1' ? ['poddisruptionbudget.policy/etcd-stand-in'] : []),
+        'poddisruptionbudget.policy/etcd-stand-in',
         'namespace/etcd-guard',
         'deployment.apps/etcd-guard',
       ]);

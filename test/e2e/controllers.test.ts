@@ -1,4 +1,3 @@
-import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { readBlock } from '../harness/docs/blocks.ts';
 import { RunbookShell } from '../harness/docs/runbook-shell.ts';
@@ -7,7 +6,6 @@ import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import type { ManagedProcess } from '../harness/processes/managed-process.ts';
-import { requireBinary } from '../harness/programs/require-binary.ts';
 import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 
@@ -60,17 +58,6 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
     });
   });
 
-  /**
-   * Up to 1.28, taint eviction is part of the node lifecycle controller. Later it is a separate controller, which needs
-   * an index that the DaemonSet controller creates.
-   */
-  async function listTaintControllers(): Promise<readonly string[]> {
-    const program = requireBinary('kube-controller-manager', api.binaries);
-    const { stdout } = await execa(program, ['--help']);
-    const name = 'taint-eviction-controller';
-    return stdout.includes(` ${name}`) ? [name, 'daemonset-controller'] : ['nodelifecycle'];
-  }
-
   /** While it starts, the taint controller deletes a pod twice: once for the Node's event and once for the pod's. */
   async function waitForTaintController(): Promise<void> {
     const pods = '/api/v1/namespaces/default/pods';
@@ -92,7 +79,8 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
 
     beforeAll(async () => {
       guarded = await cluster.addEtcd({ name: 'tainted', firstHost: 146 });
-      manager = await api.startControllerManager(await listTaintControllers());
+      // The taint controller needs an index that the DaemonSet controller creates.
+      manager = await api.startControllerManager(['taint-eviction-controller', 'daemonset-controller']);
       await waitForTaintController();
     });
 

@@ -1,15 +1,13 @@
-import { copyFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { stringify } from 'yaml';
 import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
 import { parseGuard, type GuardStatus } from '../../src/kubernetes/guards/guard-resource.ts';
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../harness/kubernetes/kube-client.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
-import { hasCel } from '../harness/kubernetes/server-abilities.ts';
 import { DEFAULT_SPEC, FULL_SPEC, INVALID_SPECS } from '../kubernetes/guards/guard-resource-specs.ts';
 
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
@@ -33,38 +31,13 @@ function toKubernetesObject(object: KubeObject): KubernetesObject {
   return { ...rest, metadata: { ...metadata, uid, resourceVersion } };
 }
 
-/** Older API servers leave the index out. */
-function withoutIndexes(text: string): string {
-  return text.replaceAll(/\[\d+\]/g, '');
-}
-
 describe('EtcdGuards on a real API server', () => {
   let api: KubeApiserver;
   let directory: TemporaryDirectory;
-  let keepsCel: boolean;
 
   beforeAll(async () => {
     [api, directory] = await Promise.all([startKubeApiserver(), createTemporaryDirectory('crd')]);
-    keepsCel = await hasCel(api);
-    await copyFile(join(MANIFESTS, '10-crd.yaml'), join(directory.path, '10-crd.yaml'));
-    await copyFile(
-      join(MANIFESTS, '../overlays/webhook/legacy/crd-without-cel.yaml'),
-      join(directory.path, 'crd-without-cel.yaml'),
-    );
-    const target = {
-      group: 'apiextensions.k8s.io',
-      version: 'v1',
-      kind: 'CustomResourceDefinition',
-      name: 'etcdguards.etcd-guard.io',
-    };
-    await writeFile(
-      join(directory.path, 'kustomization.yaml'),
-      stringify({
-        resources: ['10-crd.yaml'],
-        ...(keepsCel ? {} : { patchesJson6902: [{ path: 'crd-without-cel.yaml', target }] }),
-      }),
-    );
-    const { exitCode, stderr } = await api.kubectl('apply', '-k', directory.path);
+    const { exitCode, stderr } = await api.kubectl('apply', '-f', join(MANIFESTS, '10-crd.yaml'));
     if (exitCode !== 0) throw new Error(stderr);
   });
 
@@ -80,8 +53,9 @@ describe('EtcdGuards on a real API server', () => {
     return exitCode === 0 ? stdout : stderr;
   }
 
-  test('are tested on a server without CEL in the project "oldest"', ({ task }) => {
-    expect([task.file.projectName, keepsCel]).not.toEqual(['oldest', true]);
+  test('are tested on Kubernetes 1.30 in the project "oldest"', async ({ task }) => {
+    const isOldest = (await api.admin.requestText('GET', '/version')).includes('"v1.30.');
+    expect([task.file.projectName, isOldest]).not.toEqual(['oldest', false]);
   });
 
   test('have a CRD that is established and structural', async () => {
@@ -95,26 +69,6 @@ describe('EtcdGuards on a real API server', () => {
     const crd = await api.kubectl('get', 'crd', 'etcdguards.etcd-guard.io', '-o', 'json');
     // The API server reports schema problems in the condition NonStructuralSchema.
     expect(crd.stdout).not.toContain('NonStructural');
-  });
-
-  test('have CEL rules, which kubectl sends only to an API server that supports CEL', async () => {
-    const file = join(MANIFESTS, '10-crd.yaml');
-    const sent = await api.kubectl('apply', '-f', file, '--dry-run=server');
-    expect(sent.stdout + sent.stderr).toContain(
-      keepsCel ? 'etcdguards.etcd-guard.io' : 'unknown field "x-kubernetes-validations"',
-    );
-    expect(sent.exitCode).toBe(keepsCel ? 0 : 1);
-  });
-
-  test('lose their CEL rules on an API server without CEL', async () => {
-    const file = join(MANIFESTS, '10-crd.yaml');
-    expect(await api.kubectl('apply', '-f', file, '--validate=false')).toMatchObject({
-      exitCode: 0,
-    });
-    const { spec } = await api.admin.get(
-      '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/etcdguards.etcd-guard.io',
-    );
-    expect(JSON.stringify(spec).includes('x-kubernetes-validations')).toBe(keepsCel);
   });
 
   test('get their defaults', async () => {
@@ -132,20 +86,19 @@ describe('EtcdGuards on a real API server', () => {
 
   async function answerTo(spec: unknown): Promise<string> {
     const creating = api.admin.create(`${GUARDS}?dryRun=All`, guard('invalid', spec));
-    return withoutIndexes(await creating.then(() => 'created', String));
+    return creating.then(() => 'created', String);
   }
 
   test.each(INVALID_SPECS.filter(({ cel }) => cel === undefined))('are refused with $name', async ({ spec, field }) => {
     const answer = await answerTo(spec);
     expect(answer).toContain('EtcdGuard.etcd-guard.io "invalid" is invalid: ');
-    expect(answer).toContain(withoutIndexes(`${field}: `));
+    expect(answer).toContain(`${field}: `);
   });
 
   test.each(INVALID_SPECS.filter(({ cel }) => cel === true))(
-    'are refused by CEL, or else by the program, with $name',
+    'are refused by CEL with $name',
     async ({ spec, field }) => {
-      const refusal = expect.stringContaining(withoutIndexes(`${field}: Invalid value`));
-      expect(await answerTo(spec)).toEqual(keepsCel ? refusal : 'created');
+      expect(await answerTo(spec)).toContain(`${field}: Invalid value`);
     },
   );
 

@@ -26,7 +26,6 @@ import { ManagedProcess } from '../harness/processes/managed-process.ts';
 import { casesOnce, describeOnce } from '../harness/runner/once.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
-import { hasCel, hasMatchConditions, hasMatchLabelKeys } from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 
 /** Maps a component to the components that it requires. */
@@ -39,7 +38,7 @@ const UNINSTALL = join(ROOT, 'scripts/uninstall.sh');
 const AS_GUARD = '--as=system:serviceaccount:etcd-guard:etcd-guard';
 /** What the API server says when a webhook that must answer does not. */
 const NO_ANSWER = 'failed calling webhook "pods.etcd-guard.io"';
-/** The timeout of one stage. The API server waits 10 s for a webhook, and calls it twice before 1.23. */
+/** The timeout of one stage. The API server waits 10 s for a webhook. */
 const STAGE_MS = 240_000;
 
 const itemsSchema = z.object({
@@ -92,18 +91,6 @@ describeOnce('the rendered kustomizations', () => {
     const { container, pod } = workload(findOnly(objects, kind));
     expect(container.image.replace(/:[^:]+$/, '')).toBe(image);
     expect(pod.imagePullSecrets).toEqual([{ name: 'registry' }]);
-  });
-
-  test('of both legacy overlays have no policy/v1 and no CEL', async () => {
-    const texts = [
-      await renderText(kubectl, join(DEPLOY, 'overlays/webhook/legacy')),
-      await renderText(kubectl, join(DEPLOY, 'overlays/etcd/legacy')),
-    ];
-    for (const text of texts) {
-      expect(text).toContain('policy/v1beta1');
-      expect(text).not.toContain('policy/v1\n');
-      expect(text).not.toContain('x-kubernetes-validations');
-    }
   });
 
   test('accept the components match-conditions, monitoring, dashboard and secrets', async () => {
@@ -220,10 +207,6 @@ describeOnce('the rendered kustomizations', () => {
   });
 });
 
-function sortObjects(objects: readonly Manifest[]): readonly Manifest[] {
-  return objects.toSorted((one, other) => (JSON.stringify(one) < JSON.stringify(other) ? -1 : 1));
-}
-
 interface Variable {
   readonly name: string;
   readonly value?: string | undefined;
@@ -308,10 +291,8 @@ describeOnce('what is copied into the image', () => {
 describe('on a real API server', () => {
   let api: KubeApiserver;
   let directory: TemporaryDirectory;
-  let webhook: string;
-  let etcd: string;
-  let keepsMatchConditions: boolean;
-  let keepsMatchLabelKeys: boolean;
+  const webhook = join(DEPLOY, 'webhook');
+  const etcd = join(DEPLOY, 'etcd');
 
   beforeAll(async () => {
     [api, directory] = await Promise.all([startKubeApiserver(), createTemporaryDirectory('deploy')]);
@@ -327,11 +308,6 @@ describe('on a real API server', () => {
       'pvc-protection',
       'serviceaccount',
     ]);
-    const isCurrent = await hasCel(api);
-    keepsMatchConditions = await hasMatchConditions(api);
-    keepsMatchLabelKeys = await hasMatchLabelKeys(api);
-    webhook = join(DEPLOY, isCurrent ? 'webhook' : 'overlays/webhook/legacy');
-    etcd = join(DEPLOY, isCurrent ? 'etcd' : 'overlays/etcd/legacy');
   }, STAGE_MS);
 
   afterAll(async () => {
@@ -418,15 +394,6 @@ describe('on a real API server', () => {
     STAGE_MS,
   );
 
-  test.each(['webhook', 'etcd', 'overlays/webhook/legacy', 'overlays/etcd/legacy'])(
-    "%s renders the same with this server's kubectl as with a current one",
-    async (path) => {
-      const folder = join(DEPLOY, path);
-      const here = await render(requireBinary('kubectl', api.binaries), folder);
-      expect(sortObjects(here)).toEqual(sortObjects(await renderPath(path)));
-    },
-  );
-
   test('a second apply changes nothing, and keeps the caBundle that was written meanwhile', async () => {
     await runOrFail(
       'patch',
@@ -476,25 +443,14 @@ describe('on a real API server', () => {
       const hasKind = ({ apiVersion, kind }: Manifest): boolean =>
         served.some((line) => {
           const words = line.trim().split(/\s+/);
-          // Before 1.20 the third column was the group, without the version.
-          return (
-            words.at(-1) === kind && words.some((word) => apiVersion === word || apiVersion.startsWith(`${word}/`))
-          );
-        }) &&
-        (apiVersion !== 'policy/v1' || served.some((line) => / policy\/v1 /.test(line)));
+          return words.at(-1) === kind && words.includes(apiVersion);
+        });
       const base = path.startsWith('etcd') ? 'etcd' : 'webhook';
       const all =
         kindOfFolder === 'Kustomization'
           ? await renderPath(path)
           : await renderTogether(kubectl, [base], [...(NEEDED[path] ?? []), path]);
-      const objects = all.filter(
-        (object) =>
-          hasKind(object) &&
-          // Servers before 1.25 accept the CRD only without CEL. The legacy overlay and crd.test.ts cover that.
-          (object.kind !== 'CustomResourceDefinition' || path === relative(DEPLOY, webhook)) &&
-          (keepsMatchConditions || !JSON.stringify(object).includes('"matchConditions"')) &&
-          (keepsMatchLabelKeys || !JSON.stringify(object).includes('"matchLabelKeys"')),
-      );
+      const objects = all.filter(hasKind);
       expect(objects.length).toBeGreaterThan(2);
       const items = objects.filter((object) => !taken.has(JSON.stringify(object)));
       if (items.length === 0) return;

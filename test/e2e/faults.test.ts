@@ -13,7 +13,6 @@ import {
 import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/installations/guarded-cluster.ts';
 import { startAlias } from '../harness/network/loopback.ts';
 import { ManagedProcess } from '../harness/processes/managed-process.ts';
-import { readBudgetVersion } from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 
 const FORBIDDEN = `Error from server (Forbidden): ${REFUSED}`;
@@ -276,12 +275,11 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
 
   describe('reservations', () => {
     let etcd: GuardedEtcd;
-    let budgets: string;
+    const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
 
     beforeAll(async () => {
       etcd = await cluster.addEtcd({ name: 'slots', firstHost: 81 });
       await cluster.api.startControllerManager(['disruption']);
-      budgets = `/apis/${await readBudgetVersion(cluster.api)}/namespaces/default/poddisruptionbudgets`;
     });
 
     afterAll(() => cluster.removeEtcds());
@@ -339,7 +337,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
     async function createBudget(): Promise<void> {
       const { members } = etcd.etcd;
       await cluster.api.admin.create(budgets, {
-        apiVersion: await readBudgetVersion(cluster.api),
+        apiVersion: 'policy/v1',
         kind: 'PodDisruptionBudget',
         metadata: { name: 'slots' },
         spec: { minAvailable: members.length, selector: { matchLabels: { app: 'slots' } } },

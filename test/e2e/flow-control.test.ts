@@ -10,7 +10,6 @@ import { PROTECTED, webhookConfiguration } from '../harness/guard/admission-webh
 import { CertificateAuthority } from '../harness/network/certificates.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
-import { readEvictionVersion, hasFlowControl } from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 import { startWebhook } from '../webhook/server/client.ts';
 
@@ -81,7 +80,7 @@ describe('an API server that is saturated by evictions waiting for etcd-guard', 
 
   async function evict(): Promise<void> {
     const body = {
-      apiVersion: await readEvictionVersion(api),
+      apiVersion: 'policy/v1',
       kind: 'Eviction',
       metadata: { name: 'etcd-0', namespace: 'default' },
     };
@@ -98,11 +97,10 @@ describe('an API server that is saturated by evictions waiting for etcd-guard', 
   }
 
   test('still serves etcd-guard if the component gives it its own priority level', async () => {
-    const offered = await hasFlowControl(api);
     await evict();
     await until('evictions take all places', async () => asked > 3 && !(await isAnswered()));
-    if (offered) await api.apply(...parseObjects(readFileSync(COMPONENT, 'utf8')));
+    await api.apply(...parseObjects(readFileSync(COMPONENT, 'utf8')));
     const answered = await until('the guard is heard', isAnswered, { timeoutMs: 15_000 }).catch(() => false);
-    expect(answered).toBe(offered);
+    expect(answered).toBe(true);
   });
 });

@@ -17,7 +17,6 @@ import type { KubeObject } from '../harness/kubernetes/kube-client.ts';
 import { startKubelet, type Kubelet } from '../harness/kubernetes/kubelet.ts';
 import { findFreePort } from '../harness/network/loopback.ts';
 import { allocateAddresses, createCommandRunner, runScheduler } from '../harness/kubernetes/pod-processes.ts';
-import { readEvictionVersion } from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 
 const NETWORK = '127.0.7';
@@ -257,7 +256,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
   test('allows evicting either member of a two-member etcd', async () => {
     expect(findMessage('two')).toContain('has two members, and stops without either');
     await waitUntilReached('two', 2);
-    const eviction = { apiVersion: await readEvictionVersion(api), kind: 'Eviction' };
+    const eviction = { apiVersion: 'policy/v1', kind: 'Eviction' };
     for (const name of ['kv-0', 'kv-1']) {
       await api.admin.requestText('POST', `${getPodPath('two', name)}/eviction?dryRun=All`, {
         ...eviction,

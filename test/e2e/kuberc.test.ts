@@ -26,8 +26,6 @@ let api: KubeApiserver;
 let home: TemporaryDirectory;
 /** The directories of the two versions of kubectl. */
 let binaries: { readonly current: string; readonly oldest: string };
-/** The kustomization of etcd-guard that suits the API server. */
-let directory: string;
 
 beforeAll(async () => {
   requireBinary('openssl');
@@ -37,7 +35,6 @@ beforeAll(async () => {
   home = await createTemporaryDirectory('kuberc');
   await mkdir(join(home.path, '.kube'));
   await writeFile(join(home.path, '.kube/kuberc'), KUBERC);
-  directory = await paste(`${STORY}; story_folder webhook`);
 });
 
 afterAll(async () => {
@@ -61,8 +58,8 @@ async function paste(commands: string): Promise<string> {
   return (await runInShell(commands, options)).stdout;
 }
 
-const install = () => paste(`kubectl apply -k ${directory} --force-conflicts`);
-const readReplaceCa = () => readBlock('docs/operate/certificates.md:replace-ca', { DIRECTORY: directory });
+const install = () => paste('kubectl apply -k deploy/webhook --force-conflicts');
+const readReplaceCa = () => readBlock('docs/operate/certificates.md:replace-ca', { DIRECTORY: 'deploy/webhook' });
 const readReplicas = () => paste('kubectl get deployment etcd-guard -n etcd-guard -o jsonpath={.spec.replicas}');
 const exists = async (object: string) => (await paste(`kubectl get ${object} --ignore-not-found`)) !== '';
 

@@ -254,7 +254,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     expect(await catchRejection(admin.delete(`${pods}/my-pod`, { gracePeriodSeconds: 0 }))).toBe(said);
     expect(await catchRejection(admin.delete(`${pods}?labelSelector=aura%3Dred`))).toBe(said);
     const eviction = {
-      apiVersion: 'policy/v1beta1',
+      apiVersion: 'policy/v1',
       kind: 'Eviction',
       metadata: { name: 'my-pod', namespace: 'ways' },
     };
@@ -335,8 +335,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       denialSeries('CREATE', 'pods'),
       denialSeries('DELETE', 'configmaps'),
     ]);
-    // API servers before 1.23 ask twice about a DELETE that is refused.
-    expect([1, 2]).toContain(counted[denialSeries('DELETE', 'configmaps')]);
+    expect(counted[denialSeries('DELETE', 'configmaps')]).toBe(1);
     await until('Events on the object and on the lock', async () => {
       const { items } = eventsSchema.parse(JSON.parse(await admin.requestText('GET', room.path('events'))));
       const reported = items.map(

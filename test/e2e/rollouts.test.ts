@@ -9,7 +9,6 @@ import { install } from '../harness/installations/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kubernetes/kube-client.ts';
 import { startKubelet, type Kubelet, type RunningPod } from '../harness/kubernetes/kubelet.ts';
-import { readBudgetVersion, readEvictionVersion, hasEvictionPolicies } from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 
 const kubectl = await findCurrentKubectl();
@@ -206,20 +205,16 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     expect(await waitForRollout(api, standIns)).toBe('finished');
   });
 
-  test('allows evicting unready replicas if the API server supports unhealthyPodEvictionPolicy', async () => {
+  test('allows evicting unready replicas', async () => {
     const guard = 'etcd-guard';
     const name = `${guard}-0`;
     const budget = findOnly(readOwnObjects(readKustomization('webhook')), 'PodDisruptionBudget');
-    await api.apply(
-      { apiVersion: 'v1', kind: 'Namespace', metadata: { name: guard } },
-      { ...budget, apiVersion: await readBudgetVersion(api) },
-      {
-        apiVersion: 'v1',
-        kind: 'Pod',
-        metadata: { name, namespace: guard, labels: { 'app.kubernetes.io/name': guard } },
-        spec: { nodeName: 'node-0', containers: [{ name: guard, image: guard }] },
-      },
-    );
+    await api.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: guard } }, budget, {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name, namespace: guard, labels: { 'app.kubernetes.io/name': guard } },
+      spec: { nodeName: 'node-0', containers: [{ name: guard, image: guard }] },
+    });
     const pod = `/api/v1/namespaces/${guard}/pods/${name}`;
     // Simulate a broken pod, which runs but never becomes Ready.
     await api.admin.merge(`${pod}/status`, {
@@ -227,7 +222,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     });
     const evicted = await api.admin
       .requestText('POST', `${pod}/eviction`, {
-        apiVersion: await readEvictionVersion(api),
+        apiVersion: 'policy/v1',
         kind: 'Eviction',
         metadata: { name, namespace: guard },
       })
@@ -238,7 +233,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
           return false;
         },
       );
-    expect(evicted).toBe(await hasEvictionPolicies(api));
+    expect(evicted).toBe(true);
   });
 });
 

@@ -3,7 +3,6 @@ import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
-import { hasOrdinals } from '../harness/kubernetes/server-abilities.ts';
 import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 
@@ -81,12 +80,12 @@ describe('a StatefulSet that would lose pods', { timeout: 180_000 }, () => {
     expect(await db.listPods()).toHaveLength(3);
   });
 
+  function setOrdinalsStart(start: number, ...more: readonly string[]): Promise<CommandResult> {
+    const patch = JSON.stringify({ spec: { ordinals: { start } } });
+    return api.kubectl('patch', 'statefulset', 'db', '-p', patch, ...more);
+  }
+
   test("can't have its ordinals shifted so far that all pods are removed", async () => {
-    if (!(await hasOrdinals(api))) return;
-    const setOrdinalsStart = (start: number, ...more: readonly string[]): Promise<CommandResult> => {
-      const patch = JSON.stringify({ spec: { ordinals: { start } } });
-      return api.kubectl('patch', 'statefulset', 'db', '-p', patch, ...more);
-    };
     const refused = await setOrdinalsStart(3);
     expect(refused.exitCode).toBe(1);
     expect(refused.stderr).toContain(`${REFUSED}Changing the ordinals of StatefulSet db from 0-2 to 3-5 would stop `);

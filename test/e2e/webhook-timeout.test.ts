@@ -8,7 +8,6 @@ import type { ReviewHandler } from '../../src/webhook/admission/review-handler.t
 import { PROTECTED, webhookConfiguration } from '../harness/guard/admission-webhook.ts';
 import { CertificateAuthority } from '../harness/network/certificates.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
-import { readEvictionVersion } from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 import { decodeReview } from '../webhook/admission/decode-review.ts';
 import { startWebhook } from '../webhook/server/client.ts';
@@ -46,7 +45,7 @@ describe('an answer that comes at the last moment', () => {
       webhookConfiguration(webhook.port, authority.cert),
     );
     eviction = {
-      apiVersion: await readEvictionVersion(api),
+      apiVersion: 'policy/v1',
       kind: 'Eviction',
       metadata: { name: 'etcd-0', namespace: 'default' },
     };

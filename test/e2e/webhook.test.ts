@@ -33,7 +33,6 @@ import { findFreePort } from '../harness/network/loopback.ts';
 import { describeOnce } from '../harness/runner/once.ts';
 import { startPrometheus } from '../harness/programs/prometheus.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
-import { readEvictionVersion } from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 
 /** A log line may arrive after the response that it is about. */
@@ -192,7 +191,7 @@ describe('behind a real API server', () => {
 
   async function evict(name: string, deleteOptions: unknown = {}): Promise<void> {
     await api.admin.requestText('POST', `${PODS}/${name}/eviction`, {
-      apiVersion: await readEvictionVersion(api),
+      apiVersion: 'policy/v1',
       kind: 'Eviction',
       metadata: { name, namespace: 'default' },
       deleteOptions,
@@ -497,7 +496,7 @@ describe('behind a real API server', () => {
     await guard.stop();
     const refusal = await remove(first.name);
     expect(refusal).toMatchObject({ exitCode: 1 });
-    // The API server's own words; "to call" since 1.22.
+    // The API server's own words.
     expect(refusal.stderr).toMatch(
       new RegExp(
         `^Error from server \\(InternalError\\): Internal error occurred: failed (calling|to call) webhook "${WEBHOOK}": ` +

@@ -120,8 +120,7 @@ function isNone(value: Json | undefined): boolean {
 function predictResponse(review: Json): Expected {
   const [version, uid] = [getAt(review, 'apiVersion'), getAt(review, 'request', 'uid')];
   const kind = getAt(review, 'kind') ?? 'AdmissionReview';
-  const isKnown = version === 'admission.k8s.io/v1' || version === 'admission.k8s.io/v1beta1';
-  if (!isKnown || kind !== 'AdmissionReview' || !isGiven(uid)) return { status: 400 };
+  if (version !== 'admission.k8s.io/v1' || kind !== 'AdmissionReview' || !isGiven(uid)) return { status: 400 };
   return { status: 200, version, uid, must: predictForRequest(getAt(review, 'request')) };
 }
 

@@ -127,6 +127,24 @@ describe('scripts/minikube-demo.sh', () => {
     expect(calls).toContainEqual(expect.stringContaining('rollout restart -n etcd-guard deployment/etcd-guard'));
   });
 
+  test.each([
+    ['29', true],
+    ['29+', true],
+    ['30', false],
+  ])(
+    'on a server with the minor version %s, stops before the build and names the minimum: %s',
+    async (minor, stops) => {
+      await stubProgram(['kind']);
+      // The failure ends the demo.
+      await stubProgram(['docker'], 'case "$*" in *"buildx build"*) exit 1 ;; esac');
+      await stubProgram(['kubectl'], `echo '  "minor": "${minor}",'`);
+      const { code, said, calls } = await runDemo('--kind');
+      expect(code).toBe(1);
+      expect(said.includes('etcd-guard needs Kubernetes 1.30 or newer, but this cluster has 1.29')).toBe(stops);
+      expect(calls.some((call) => call.startsWith('docker buildx build'))).toBe(!stops);
+    },
+  );
+
   test('rejects unknown arguments', async () => {
     expect(await runDemo('--up')).toMatchObject({ code: 2, calls: [] });
   });
@@ -172,7 +190,6 @@ describe('scripts/release-manifests.sh', () => {
       'etcd.yaml',
       'install-cert-manager.yaml',
       'install-fail-open.yaml',
-      'install-legacy.yaml',
       'install.yaml',
       'uninstall.sh',
     ]);
@@ -180,8 +197,7 @@ describe('scripts/release-manifests.sh', () => {
       const objects = parseObjects(await readFile(join(scratch.path, file), 'utf8'));
       expect(workload(findOnly(objects, 'Deployment')).container.image).toBe(image);
       const webhooks = JSON.stringify(findOnly(objects, 'ValidatingWebhookConfiguration'));
-      expect(webhooks.includes('looks-like-etcd')).toBe(file !== 'install-legacy.yaml');
-      // Servers before 1.30 take these files, too.
+      expect(webhooks).toContain('looks-like-etcd');
       expect(objects.map(({ kind }) => kind)).not.toContain('ValidatingAdmissionPolicy');
     }
     expect((await readdir(ROOT)).filter((name) => name.startsWith('.release'))).toEqual([]);

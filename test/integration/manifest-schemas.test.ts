@@ -65,7 +65,6 @@ describe('the schema check of the deploy folder', () => {
       'etcd-guard.io/v1alpha1 EtcdGuard',
       'monitoring.coreos.com/v1 PodMonitor',
       'policy/v1 PodDisruptionBudget',
-      'policy/v1beta1 PodDisruptionBudget',
     ]) {
       expect(kinds).toContain(kind);
     }

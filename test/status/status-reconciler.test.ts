@@ -901,7 +901,7 @@ describe('a total outage', () => {
   });
 });
 
-/** As from Kubernetes 1.30 on; an older API server asks about all pods. */
+/** Without this match condition, the API server asks about all pods. */
 function enableEtcdFilter(): void {
   const { webhooks, ...others } = webhookObject();
   const matchConditions = [{ name: LOOKS_LIKE_ETCD, expression: 'true' }];

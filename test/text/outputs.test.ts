@@ -7,7 +7,7 @@ import { createLogger, formatPrettyLine } from '../../src/telemetry/logger.ts';
 import { guardObject } from '../fakes/kubernetes-objects.ts';
 import { buildEventObject, CONTROL_CHARACTER, SANITIZED_TEXT, listTexts, RAW_TEXT } from './written.ts';
 
-const REVIEW_ID = { apiVersion: 'admission.k8s.io/v1', uid: 'u' } as const;
+const REVIEW_ID = { uid: 'u' };
 
 function captureLog(pretty: boolean): string {
   let text = '';

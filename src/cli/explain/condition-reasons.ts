@@ -384,7 +384,7 @@ export const READINESS_GATE_REASONS: Explanations = {
 export const LOCK_CONDITION_REASONS: Explanations = {
   InvalidSpec: [
     'the lock is enforced as far as it can be read, or has no effect',
-    "Part of the spec can't be read: it was written by a newer version, or admitted by an API server before 1.25. The readable part is enforced, and denials name the unreadable part. Without a readable selector the lock has no effect, and InForce says InvalidSpec, too.",
+    "Part of the spec can't be read: it was written by a newer version, or stored without validation. The readable part is enforced, and denials name the unreadable part. Without a readable selector the lock has no effect, and InForce says InvalidSpec, too.",
     'Correct the field that the message names.',
   ],
   ImpossibleSelector: [

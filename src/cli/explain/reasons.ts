@@ -125,7 +125,7 @@ const OTHER_REASONS: Explanations = {
   InternalError: [
     'denied',
     'etcd-guard could not read the EtcdGuards or pods, or has a bug.',
-    'Override (switches off etcd-guard and its locks in all namespaces, so the pods and PVCs of any running etcd cluster can be deleted): `kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io`. Before Kubernetes 1.30 leave out the last argument.',
+    'Override (switches off etcd-guard and its locks in all namespaces, so the pods and PVCs of any running etcd cluster can be deleted): `kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io`.',
   ],
   HandOffRefused: [
     'denied (Event)',

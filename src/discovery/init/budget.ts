@@ -8,10 +8,7 @@ import type { OptionalReader } from '../optional-reader.ts';
 import { disruptionBudgetsIn } from '../../kubernetes/api/resources.ts';
 import type { PodDisruptionBudget } from '../../objects/kinds.ts';
 
-/**
- * Lists a namespace's PodDisruptionBudgets. Returns null if that is forbidden, or on Kubernetes
- * 1.20, which lacks policy/v1.
- */
+/** Lists a namespace's PodDisruptionBudgets. Returns null if that is forbidden. */
 export function readDisruptionBudgets(reader: OptionalReader, namespace: string) {
   return reader.list(disruptionBudgetsIn(namespace));
 }

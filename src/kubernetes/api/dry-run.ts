@@ -1,4 +1,3 @@
-import { z } from 'zod';
 import { parseAuditWarning } from '../../webhook/admission/audit-mode.ts';
 import { parseDryRunNotice } from '../../webhook/admission/response.ts';
 import { REASONS, type Operation, type Reason } from '../../decision/situation.ts';
@@ -59,24 +58,12 @@ export async function dryRun(request: DryRunRequest, send: Send): Promise<DryRun
     operation === 'delete'
       ? { apiVersion: 'v1', kind: 'DeleteOptions', ...options }
       : {
-          apiVersion: await readEvictionVersion(action, send),
+          apiVersion: 'policy/v1',
           kind: 'Eviction',
           metadata: { name, namespace },
           deleteOptions: options,
         };
   return parseDryRunResponse(await send({ ...action, query, body }), request, action);
-}
-
-const resourcesSchema = z.object({
-  resources: z.array(z.object({ name: z.string(), group: z.string().optional(), version: z.string().optional() })),
-});
-
-/** Reads the apiVersion of the Eviction kind: policy/v1 from Kubernetes 1.22 on, policy/v1beta1 before. */
-async function readEvictionVersion(action: ApiAction, send: Send): Promise<string> {
-  const response = await send({ ...action, path: '/api/v1' });
-  const list = resourcesSchema.safeParse(parseJson(response.text)).data;
-  const eviction = list?.resources.find(({ name }) => name === 'pods/eviction');
-  return `${eviction?.group ?? 'policy'}/${eviction?.version ?? 'v1'}`;
 }
 
 const WEBHOOK_DENIAL = /^admission webhook ".*?" denied the request: /s;

@@ -21,8 +21,8 @@ interface ValidationResult {
  * Creates the webhook that denies writes of invalid etcd-guard custom resources. If the stored object is already
  * invalid, the webhook only warns, so that users can still label that object, delete it or correct it step by step.
  *
- * CEL rules in the CRD can't replace this webhook. Older API servers either ignore the rules, or also apply them to
- * status updates, which blocks the status of an invalid stored object.
+ * CEL rules in the CRD can't replace this webhook. Some API servers also apply the rules to status updates, which
+ * blocks the status of an invalid stored object.
  */
 export function createAdviceWebhook(advisers: readonly Adviser[], validate: Validator) {
   const handle = createReviewHandler<ValidationResult>({

@@ -80,7 +80,7 @@ function convertDenial(review: ReviewResponse): ReviewResponse {
   if (status === undefined) return review;
   const reason = auditAnnotations['reason'] ?? (status.code === 400 ? 'BadRequest' : 'InternalError');
   return allowed(
-    { apiVersion: review.apiVersion, uid },
+    { uid },
     {
       warnings: [formatAuditWarning(reason, removeReason(status.message, reason)), ...warnings],
       audit: { ...auditAnnotations, decision: 'allow', reason, 'would-deny': reason },

@@ -5,7 +5,7 @@ import { parsePodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { getNewDeadlineMs, restartsEtcd } from '../../pods/running-pod-updates.ts';
 import { asRecord, toList, nonEmpty, toRecord, toText, type Json } from '../../text/json.ts';
 import { getRetryAfterSeconds } from './lost-node-retry.ts';
-import type { ReviewId } from './response.ts';
+import { REVIEW_API_VERSION, type ReviewId } from './response.ts';
 
 /** The timing of a review: the caller's timeout, and `performance.now()` when the request arrived. */
 export interface ReviewTiming {
@@ -30,10 +30,9 @@ export function parseEnvelope(body: unknown): Envelope | string {
   if (typeof uid !== 'string') return 'request.uid is not a string';
   if (uid === '') return 'request.uid is empty';
   const { apiVersion, kind } = review;
-  const isSupportedVersion = apiVersion === 'admission.k8s.io/v1' || apiVersion === 'admission.k8s.io/v1beta1';
-  return isSupportedVersion && (kind ?? 'AdmissionReview') === 'AdmissionReview'
-    ? { apiVersion, uid, request }
-    : 'the body is not an AdmissionReview of admission.k8s.io/v1 or admission.k8s.io/v1beta1';
+  return apiVersion === REVIEW_API_VERSION && (kind ?? 'AdmissionReview') === 'AdmissionReview'
+    ? { uid, request }
+    : `the body is not an AdmissionReview of ${REVIEW_API_VERSION}`;
 }
 
 /** Returns the requesting user. Fields that the API server did not send are empty. */

@@ -2,9 +2,10 @@ import { REASONS, type Reason } from '../../decision/situation.ts';
 import { appendReason } from '../../text/denial.ts';
 import { toSingleLine, truncateLine } from '../../text/sanitize.ts';
 
-/** The fields of a review that its response echoes. The API server may use either version. */
+export const REVIEW_API_VERSION = 'admission.k8s.io/v1';
+
+/** What the response to a review has to echo. */
 export interface ReviewId {
-  readonly apiVersion: 'admission.k8s.io/v1' | 'admission.k8s.io/v1beta1';
   readonly uid: string;
 }
 
@@ -134,7 +135,7 @@ function shortenWarning(text: string): readonly string[] {
 }
 
 function buildResponse(
-  { apiVersion, uid }: ReviewId,
+  { uid }: ReviewId,
   status: ReturnType<typeof buildFailureStatus> | undefined,
   { warnings = [], audit = {} }: ResponseExtras = {},
 ) {
@@ -143,7 +144,7 @@ function buildResponse(
   const auditEntries = Object.entries(audit).map(([key, value]) => [key, toSingleLine(value)] as const);
   const annotations = auditEntries.filter(([, value]) => value !== '');
   return {
-    apiVersion,
+    apiVersion: REVIEW_API_VERSION,
     kind: 'AdmissionReview',
     response: {
       uid,

@@ -48,8 +48,8 @@ export function createReviewHandler<Request extends object>(reviewer: Reviewer<R
       reviewer.onMalformed(envelope);
       return buildMalformedReply(envelope);
     }
-    const { apiVersion, uid } = envelope;
-    const reviewId = { apiVersion, uid };
+    const { uid } = envelope;
+    const reviewId = { uid };
     const request = reviewer.parse(uid, envelope.request);
     if (request === null) return toReply(allowed(reviewId));
     if (typeof request !== 'string') return evaluateAndReply({ reviewId, request, timing }, reviewer);

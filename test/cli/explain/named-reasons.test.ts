@@ -11,7 +11,7 @@ import { allowEverything } from '../../../src/webhook/admission/audit-mode.ts';
 import { badRequest, denied, errored, type ReviewResponse } from '../../../src/webhook/admission/response.ts';
 import { captureOutput } from '../capture-output.ts';
 
-const REVIEW_ID = { apiVersion: 'admission.k8s.io/v1', uid: 'u1' } as const;
+const REVIEW_ID = { uid: 'u1' };
 const DENIAL = formatDenial({ why: ['No.'], next: [['override', 'kubectl annotate pod etcd-0']] });
 
 /** Returns the reason that `etcd-guard explain` explains when these words are pasted after it. */

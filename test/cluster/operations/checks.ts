@@ -41,8 +41,8 @@ async function expectRolledOut({ cluster, etcd }: Stage): Promise<void> {
 
 /** Waits until all pods are Ready and of one revision, and etcd-guard sees a leader and three healthy voters. */
 export async function awaitSteady(stage: Stage): Promise<void> {
-  const { cluster, platform, etcd } = stage;
-  const budgetPath = `/apis/${platform.budgetVersion}/namespaces/etcd/poddisruptionbudgets/etcd`;
+  const { cluster, etcd } = stage;
+  const budgetPath = '/apis/policy/v1/namespaces/etcd/poddisruptionbudgets/etcd';
   await waitUntil('etcd is steady', async () => {
     await expectRolledOut(stage);
     const { leader, voters, healthyVoters } = (await etcd.readGuard())?.status ?? {};

@@ -14,7 +14,7 @@ export const READ_SECRETS = ['--set', 'autoProtect.secrets=true'];
 /** Applies deploy/webhook with these components. */
 export async function applyGuard({ platform }: Stage, ...components: readonly string[]): Promise<void> {
   const directory = writeKustomization({
-    resources: [platform.guardDirectory],
+    resources: ['deploy/webhook'],
     components: components.map((name) => `deploy/webhook/components/${name}`),
     images: toKustomizeImages(platform.image),
   });
@@ -27,10 +27,10 @@ export async function installChart(...words: readonly string[]): Promise<void> {
 }
 
 /** Applies deploy/etcd with TLS. An unprotected etcd has no EtcdGuard, no Role for it, and no label on its namespace. */
-export async function applyEtcdWithTls({ platform }: Stage, protection: 'protected' | 'unprotected'): Promise<void> {
+export async function applyEtcdWithTls(protection: 'protected' | 'unprotected'): Promise<void> {
   await run('deploy/etcd/components/tls/make-certificates.sh', [join(getScope().directory, 'certificates')]);
   const components = ['deploy/etcd/components/tls'];
-  const directory = writeKustomization({ resources: [platform.etcdDirectory], components });
+  const directory = writeKustomization({ resources: ['deploy/etcd'], components });
   const objects = parseAllDocuments(await run('kubectl', ['kustomize', directory], QUIET));
   const isProtection = (kind: unknown): boolean =>
     protection === 'unprotected' && ['EtcdGuard', 'Role', 'RoleBinding'].includes(String(kind));
@@ -45,7 +45,7 @@ export async function applyEtcdWithTls({ platform }: Stage, protection: 'protect
 /** Two `kubectl apply -k`, without a pause between them. */
 export const KUSTOMIZE: Installation = async (stage) => {
   await applyGuard(stage);
-  await kubectl('apply', '-k', stage.platform.etcdDirectory);
+  await kubectl('apply', '-k', 'deploy/etcd');
   await stage.etcd.admitApiServer();
   await awaitProtected(stage);
   await awaitGuardReady(stage);
@@ -56,7 +56,7 @@ export const CHART: Installation = () => installChart();
 
 /** The recommended installation with access to Secrets, and an etcd with TLS that auto-protect has found. */
 export const AUTO_PROTECT: Installation = async (stage) => {
-  await Promise.all([installChart(...READ_SECRETS), applyEtcdWithTls(stage, 'unprotected')]);
+  await Promise.all([installChart(...READ_SECRETS), applyEtcdWithTls('unprotected')]);
   await awaitProtected(stage);
 };
 

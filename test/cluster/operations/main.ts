@@ -34,9 +34,9 @@ const USAGE = `Tests etcd-guard on a whole cluster with real etcd. It installs b
   --tutorial       the same as the scenario tutorial
   --keep           stop at the first failure, and don't clean up after it
 
-Scenarios (by default, all). Those with * need Kubernetes 1.30 or newer:
+Scenarios (by default, all):
 
-${SCENARIOS.map(({ name, purpose, needsPolicies }) => `  ${(name + (needsPolicies ? ' *' : '')).padEnd(24)}${purpose}`).join('\n')}
+${SCENARIOS.map(({ name, purpose }) => `  ${name.padEnd(24)}${purpose}`).join('\n')}
 
 ${PREPARATION}
 
@@ -71,14 +71,8 @@ async function plan(args: string[]): Promise<Plan> {
   const platform = await inspectPlatform(cluster, image);
   print(`Kubernetes ${platform.version}, ${platform.nodeCount} node(s)`);
 
-  const unsupported = chosen.filter(({ needsPolicies }) => needsPolicies && !platform.hasPolicies);
-  if (unsupported.length > 0) {
-    const notice = `Kubernetes 1.30 or newer is needed for ${unsupported.map(({ name }) => name).join(', ')}`;
-    if (names.length > 0) throw new Error(notice);
-    print(`left out: ${notice}`);
-  }
   const runner = await Runner.create(cluster, platform, { keep });
-  return { tasks: runner.createTasks(chosen.filter((one) => !unsupported.includes(one))), stopsAtFailure: keep };
+  return { tasks: runner.createTasks(chosen), stopsAtFailure: keep };
 }
 
 await runSuite({ usage: USAGE, plan });

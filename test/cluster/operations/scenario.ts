@@ -24,7 +24,6 @@ export interface Scenario {
   readonly installation?: Installation;
   /** Otherwise it leaves the installation as it found it, and the next scenario may use that. */
   readonly changesInstallation?: boolean;
-  readonly needsPolicies?: boolean;
   /** Throws if it fails. May return a summary. */
   run(stage: Stage): Promise<string | void>;
 }

@@ -47,7 +47,7 @@ export function webhookConfiguration(port: number, ca: string, matchConditions?:
         },
         rules: [ruleFor('DELETE', 'pods'), ruleFor('CREATE', 'pods/eviction')],
         namespaceSelector: { matchLabels: PROTECTED },
-        admissionReviewVersions: ['v1', 'v1beta1'],
+        admissionReviewVersions: ['v1'],
         sideEffects: 'NoneOnDryRun',
         failurePolicy: 'Fail',
         timeoutSeconds: 10,

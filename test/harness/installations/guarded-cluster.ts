@@ -17,7 +17,6 @@ import { startKubeApiserver, type KubeApiserver } from '../kubernetes/kube-apise
 import { KubeError, type KubeObject } from '../kubernetes/kube-client.ts';
 import { startKubelet, type Kubelet, type KubeletOptions, type RunningPod } from '../kubernetes/kubelet.ts';
 import { findFreePort, startRoundRobin, type Listener } from '../network/loopback.ts';
-import { readEvictionVersion } from '../kubernetes/server-abilities.ts';
 import { until } from '../processes/until.ts';
 
 const MANIFESTS = fileURLToPath(new URL('../../../deploy/webhook/', import.meta.url));
@@ -291,7 +290,7 @@ export class GuardedEtcd {
   async evict(name: string, deleteOptions: unknown = {}, query = ''): Promise<void> {
     const { api } = this.#cluster;
     await api.admin.requestText('POST', `${this.podPath(name)}/eviction${query}`, {
-      apiVersion: await readEvictionVersion(api),
+      apiVersion: 'policy/v1',
       kind: 'Eviction',
       metadata: { name, namespace: this.namespace },
       deleteOptions,

@@ -11,7 +11,6 @@ import { findFreePort } from '../network/loopback.ts';
 import { ManagedProcess } from '../processes/managed-process.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
 import { MissingBinary, requireBinary } from '../programs/require-binary.ts';
-import { memoize } from '../runner/memoize.ts';
 import { storeEtcd } from './store-etcd.ts';
 
 const START_ATTEMPTS = 3;
@@ -191,7 +190,6 @@ export class KubeApiserver {
         `--controllers=${controllers.join(',')}`,
         '--bind-address=127.0.0.1',
         `--secure-port=${port}`,
-        ...(await buildNoPlainPortFlags(program)),
         `--tls-cert-file=${serving.certFile}`,
         `--tls-private-key-file=${serving.keyFile}`,
         '--leader-elect=false',
@@ -218,7 +216,6 @@ export class KubeApiserver {
     this.#scheduler = await ManagedProcess.start(program, [
       `--kubeconfig=${kubeconfig}`,
       '--secure-port=0',
-      ...(await buildNoPlainPortFlags(program)),
       '--leader-elect=false',
     ]);
   }
@@ -256,12 +253,6 @@ const DEFAULT_CONTROLLERS: readonly string[] = [
   'podgc',
   'serviceaccount',
 ];
-
-/** Older releases open a second, plain port on every address. */
-const buildNoPlainPortFlags = memoize(async (program: string): Promise<readonly string[]> => {
-  const { stdout: help } = await execa(program, ['--help']);
-  return /^ +--port /m.test(help) ? ['--port=0'] : [];
-});
 
 async function startStore(binaries: string): Promise<EtcdCluster> {
   const own = await storeEtcd(binaries);

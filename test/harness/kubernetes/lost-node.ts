@@ -9,7 +9,7 @@ const HEARTBEAT_MS = 1_000;
 const STORAGE_POLL_MS = 500;
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
 
-/** For `startControllerManager`, from Kubernetes 1.29 on. All Nodes then need `Heartbeats`. */
+/** For `startControllerManager`. All Nodes then need `Heartbeats`. */
 export const NODE_CONTROLLERS = ['node-lifecycle-controller', 'taint-eviction-controller'] as const;
 /** A silent node is noticed after 8 s instead of 50 s, and tainted at once, however many others are lost. */
 export const NODE_CONTROLLER_ARGS = [

@@ -41,12 +41,6 @@ export async function hasCel({ admin }: Server): Promise<boolean> {
   return JSON.stringify(kept).includes(`"${field}"`);
 }
 
-/** True if the server supports ValidatingAdmissionPolicies. */
-export async function hasAdmissionPolicies({ admin }: Server): Promise<boolean> {
-  const resources = await admin.requestText('GET', '/apis/admissionregistration.k8s.io/v1');
-  return resources.includes('"validatingadmissionpolicies"');
-}
-
 /** True if the server supports `matchConditions` on webhooks. */
 export async function hasMatchConditions({ admin }: Server): Promise<boolean> {
   const kept = await admin.create('/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations?dryRun=All', {
@@ -66,52 +60,6 @@ export async function hasMatchConditions({ admin }: Server): Promise<boolean> {
   return JSON.stringify(kept).includes('"matchConditions"');
 }
 
-/** True if the server supports `unhealthyPodEvictionPolicy` in PodDisruptionBudgets. */
-export async function hasEvictionPolicies(server: Server): Promise<boolean> {
-  const apiVersion = await readBudgetVersion(server);
-  const kept = await server.admin.create(`/apis/${apiVersion}/namespaces/default/poddisruptionbudgets?dryRun=All`, {
-    apiVersion,
-    kind: 'PodDisruptionBudget',
-    metadata: { name: 'probe' },
-    spec: { maxUnavailable: 1, selector: {}, unhealthyPodEvictionPolicy: 'AlwaysAllow' },
-  });
-  return JSON.stringify(kept).includes('"unhealthyPodEvictionPolicy"');
-}
-
-/** Whether the pods of a StatefulSet can be numbered from another number than 0. */
-export async function hasOrdinals({ admin }: Server): Promise<boolean> {
-  const labels = { app: 'probe' };
-  const kept = await admin.create('/apis/apps/v1/namespaces/default/statefulsets?dryRun=All', {
-    apiVersion: 'apps/v1',
-    kind: 'StatefulSet',
-    metadata: { name: 'probe' },
-    spec: {
-      serviceName: 'probe',
-      ordinals: { start: 1 },
-      selector: { matchLabels: labels },
-      template: { metadata: { labels }, spec: { containers: [{ name: 'main', image: 'none' }] } },
-    },
-  });
-  return JSON.stringify(kept).includes('"ordinals":{"start":1}');
-}
-
-/** Whether a pod's anti-affinity can be limited to the pods that share its value of a label. */
-export async function hasMatchLabelKeys({ admin }: Server): Promise<boolean> {
-  const labels = { app: 'probe' };
-  const term = { topologyKey: 'zone', labelSelector: { matchLabels: labels }, matchLabelKeys: ['revision'] };
-  const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
-  const kept = await admin.create('/apis/apps/v1/namespaces/default/deployments?dryRun=All', {
-    apiVersion: 'apps/v1',
-    kind: 'Deployment',
-    metadata: { name: 'probe' },
-    spec: {
-      selector: { matchLabels: labels },
-      template: { metadata: { labels }, spec: { affinity, containers: [{ name: 'main', image: 'none' }] } },
-    },
-  });
-  return JSON.stringify(kept).includes('"matchLabelKeys"');
-}
-
 /** Whether containers of a running pod can be resized. */
 export async function hasResize({ admin }: Server): Promise<boolean> {
   const { resources } = resourcesSchema.parse(JSON.parse(await admin.requestText('GET', '/api/v1')));
@@ -122,14 +70,6 @@ export async function hasResize({ admin }: Server): Promise<boolean> {
 export async function hasPodResize({ admin }: Server): Promise<boolean> {
   const enabled = /^kubernetes_feature_enabled\{name="InPlacePodLevelResourcesVerticalScaling".* 1$/m;
   return enabled.test(await admin.requestText('GET', '/metrics'));
-}
-
-/** Whether requests can be given a priority level of their own by a FlowSchema of v1. */
-export async function hasFlowControl({ admin }: Server): Promise<boolean> {
-  return admin.requestText('GET', '/apis/flowcontrol.apiserver.k8s.io/v1').then(
-    () => true,
-    () => false,
-  );
 }
 
 /** Whether the StatefulSet controller applies `maxUnavailable`, and so replaces unready pods first. */

@@ -37,7 +37,7 @@ const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
 };
 
 /** The e2e files whose outcome depends on the version of the API server. */
-const OLDEST = ['certificates', 'crd', 'deploy', 'installation', 'locks', 'manual/old-kubernetes', 'webhook'].map(
+const OLDEST = ['certificates', 'crd', 'deploy', 'installation', 'locks', 'webhook'].map(
   (name) => `test/e2e/${name}.test.ts`,
 );
 

@@ -10,7 +10,6 @@ import { GuardedCluster, uncordon } from '../installations/guarded-cluster.ts';
 import type { KubeObject } from '../kubernetes/kube-client.ts';
 import { startKubelet, type Kubelet } from '../kubernetes/kubelet.ts';
 import { findFreePort } from '../network/loopback.ts';
-import { readEvictionVersion } from '../kubernetes/server-abilities.ts';
 import { until } from '../processes/until.ts';
 
 const NAMESPACE = 'etcd-control-plane';
@@ -101,7 +100,7 @@ export class ControlPlane {
     const { api } = this.cluster;
     const name = (await this.listStandIns()).find((pod) => getNode(pod) === node)?.metadata.name;
     const eviction = {
-      apiVersion: await readEvictionVersion(api),
+      apiVersion: 'policy/v1',
       kind: 'Eviction',
       metadata: { name },
     };

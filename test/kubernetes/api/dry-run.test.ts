@@ -10,7 +10,7 @@ import { REFUSED } from '../../harness/guard/admission-webhook.ts';
 import { status } from './fake-api-server.ts';
 
 const POD: DryRunRequest = { namespace: 'shop', name: 'etcd-0', uid: 'u-1', operation: 'delete' };
-const REVIEW_ID = { apiVersion: 'admission.k8s.io/v1', uid: 'r-1' } as const;
+const REVIEW_ID = { uid: 'r-1' };
 
 function buildReply(code: number, body: unknown, headers: ApiReply['headers'] = {}): ApiReply {
   return { status: code, headers, text: JSON.stringify(body) };
@@ -30,13 +30,11 @@ function buildRefusal(review: ReturnType<typeof denied>): ApiReply {
 async function runDryRun(
   answer: ApiReply,
   request = POD,
-  discovery: unknown = {},
 ): Promise<{ readonly heard: DryRunAnswer; readonly calls: readonly object[] }> {
   const calls: object[] = [];
   const heard = await dryRun(request, (call) => {
-    const method = getMethod(call);
-    calls.push({ method, path: buildPath(call), body: call.body });
-    return Promise.resolve(method === 'GET' ? buildReply(200, discovery) : answer);
+    calls.push({ method: getMethod(call), path: buildPath(call), body: call.body });
+    return Promise.resolve(answer);
   });
   return { heard, calls };
 }
@@ -57,19 +55,14 @@ describe('a dry run through the API server', () => {
     ]);
   });
 
-  test.each([
-    ['policy/v1', { resources: [{ name: 'pods/eviction', group: 'policy', version: 'v1' }] }],
-    ['policy/v1beta1', { resources: [{ name: 'pods/eviction', group: 'policy', version: 'v1beta1' }] }],
-    ['policy/v1', 'nonsense'],
-  ])('evicts with the API version that the server has: %s', async (apiVersion, discovery) => {
-    const { calls } = await runDryRun(buildReply(201, {}), { ...POD, operation: 'eviction' }, discovery);
+  test('evicts with one request, which has dryRun in both the query and the body', async () => {
+    const { calls } = await runDryRun(buildReply(201, {}), { ...POD, operation: 'eviction' });
     expect(calls).toMatchObject([
-      { method: 'GET', path: '/api/v1' },
       {
         method: 'POST',
         path: '/api/v1/namespaces/shop/pods/etcd-0/eviction?dryRun=All',
         body: {
-          apiVersion,
+          apiVersion: 'policy/v1',
           kind: 'Eviction',
           deleteOptions: { dryRun: ['All'], preconditions: { uid: 'u-1' } },
         },

@@ -96,19 +96,3 @@ describe('the CRD', () => {
     expect(unbounded).toEqual([]);
   });
 });
-
-test('the patch for old servers takes out all CEL rules and nothing else', () => {
-  const [, ...patch] = z
-    .tuple([z.object({ op: z.literal('test') })], z.strictObject({ op: z.literal('remove'), path: z.string() }))
-    .parse(readManifest('../overlays/webhook/legacy/crd-without-cel.yaml'));
-  const paths: string[] = [];
-  const visit = (value: unknown, path: string): void => {
-    if (typeof value !== 'object' || value === null) return;
-    for (const [key, inner] of Object.entries(value)) {
-      if (key === 'x-kubernetes-validations') paths.push(`${path}/${key}`);
-      visit(inner, `${path}/${key}`);
-    }
-  };
-  visit(crd, '');
-  expect(patch.map(({ path }) => path)).toEqual(paths);
-});

@@ -103,7 +103,7 @@ export interface InvalidSpec {
   readonly field: string;
   /** The problem as we name it. */
   readonly problem: string;
-  /** Refused by a CEL rule, so by servers from 1.25 on. */
+  /** Refused by a CEL rule. */
   readonly cel?: true;
 }
 
@@ -159,7 +159,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
   {
     name: 'an unknown operator',
     spec: withRequirement({ key: 'app', operator: 'Gt', values: ['1'] }),
-    field: 'spec.selector.matchExpressions.operator',
+    field: 'spec.selector.matchExpressions[0].operator',
     problem: 'spec.selector.matchExpressions[0].operator: must be In or NotIn or Exists or DoesNotExist (found "Gt")',
   },
   {
@@ -193,14 +193,14 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
   {
     name: 'a requirement with an invalid key',
     spec: withRequirement({ key: 'app name', operator: 'Exists' }),
-    field: 'spec.selector.matchExpressions.key',
+    field: 'spec.selector.matchExpressions[0].key',
     problem:
       'spec.selector.matchExpressions[0].key: must be a label key: letters, digits, -, _ and ., at most 63; optionally prefixed by a DNS subdomain and / (found "app name")',
   },
   {
     name: 'a requirement with an invalid value',
     spec: withRequirement({ key: 'app', operator: 'In', values: ['etcd,web'] }),
-    field: 'spec.selector.matchExpressions.values',
+    field: 'spec.selector.matchExpressions[0].values[0]',
     problem:
       'spec.selector.matchExpressions[0].values[0]: must be a label value: letters, digits, -, _ and ., beginning and ending with a letter or digit (found "etcd,web")',
   },
@@ -390,7 +390,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
   {
     name: 'two files at one path',
     spec: withFiles({ configMap: 'one', mountPath: '/etc/config' }, { configMap: 'other', mountPath: '/etc/config' }),
-    field: 'spec.inject.files',
+    field: 'spec.inject.files[1]',
     problem: 'spec.inject.files[1].mountPath: must differ from the mountPath of every other file (found "/etc/config")',
   },
   {
@@ -408,13 +408,13 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
   {
     name: 'a blank caller in handOff',
     spec: withPolicy({ handOff: ['Evictions', '  '] }),
-    field: 'spec.policy.handOff',
+    field: 'spec.policy.handOff[1]',
     problem: 'spec.policy.handOff[1]: must not begin or end with whitespace (found "  ")',
   },
   {
     name: 'an empty caller in handOff',
     spec: withPolicy({ handOff: [''] }),
-    field: 'spec.policy.handOff',
+    field: 'spec.policy.handOff[0]',
     problem: 'spec.policy.handOff[0]: must not be empty (found "")',
   },
   {

@@ -15,8 +15,8 @@ type Decoded =
 export function decodeReview(body: unknown): Decoded {
   const envelope = parseEnvelope(body);
   if (typeof envelope === 'string') return { kind: 'malformed', error: envelope };
-  const { apiVersion, uid, request } = envelope;
-  const asked = { apiVersion, uid };
+  const { uid, request } = envelope;
+  const asked = { uid };
   const decoded = parsePodRequest(uid, request);
   return typeof decoded === 'string'
     ? { kind: 'unusable', asked, error: decoded }

@@ -135,7 +135,7 @@ describe('decodeReview of a deletion', () => {
   test('takes the pod from oldObject, even if the request has no name', () => {
     expect(decodeReview(review(deletion()))).toEqual({
       kind: 'request',
-      asked: { apiVersion: 'admission.k8s.io/v1', uid: 'u1' },
+      asked: { uid: 'u1' },
       request: {
         uid: 'u1',
         operation: 'delete',
@@ -147,13 +147,6 @@ describe('decodeReview of a deletion', () => {
         preconditionUid: 'pod-uid',
         gracePeriodSeconds: 30,
       },
-    });
-  });
-
-  test('keeps the API version of the request', () => {
-    expect(decodeReview(review(deletion(), 'admission.k8s.io/v1beta1'))).toMatchObject({
-      kind: 'request',
-      asked: { apiVersion: 'admission.k8s.io/v1beta1' },
     });
   });
 
@@ -186,7 +179,7 @@ describe('decodeReview of a deletion', () => {
   ])('reports an unusable oldObject: %s', (_what, oldObject) => {
     expect(decodeReview(review(deletion({ oldObject })))).toEqual({
       kind: 'unusable',
-      asked: { apiVersion: 'admission.k8s.io/v1', uid: 'u1' },
+      asked: { uid: 'u1' },
       error: 'the DELETE carries no usable pod: request.oldObject needs metadata with a name and a namespace',
     });
   });
@@ -196,7 +189,7 @@ describe('decodeReview of an eviction', () => {
   test('names the pod and carries no snapshot', () => {
     expect(decodeReview(review(eviction()))).toEqual({
       kind: 'request',
-      asked: { apiVersion: 'admission.k8s.io/v1', uid: 'u2' },
+      asked: { uid: 'u2' },
       request: {
         uid: 'u2',
         operation: 'eviction',
@@ -224,7 +217,7 @@ describe('decodeReview of an eviction', () => {
   test('reports an eviction that names no pod as unusable', () => {
     expect(decodeReview(review(eviction({ name: '', object: null })))).toEqual({
       kind: 'unusable',
-      asked: { apiVersion: 'admission.k8s.io/v1', uid: 'u2' },
+      asked: { uid: 'u2' },
       error: 'the eviction names no pod: the request needs a name and a namespace',
     });
   });
@@ -251,7 +244,7 @@ describe('decodeReview of anything else', () => {
 describe('decodeReview of a malformed body', () => {
   const notAnObject = 'the body is not a JSON object';
   const noRequest = 'the review has no request';
-  const noReview = 'the body is not an AdmissionReview of admission.k8s.io/v1 or admission.k8s.io/v1beta1';
+  const noReview = 'the body is not an AdmissionReview of admission.k8s.io/v1';
   test.each([
     [null, notAnObject],
     [undefined, notAnObject],
@@ -266,6 +259,7 @@ describe('decodeReview of a malformed body', () => {
     [review({ uid: 5 }), 'request.uid is not a string'],
     [review({ uid: ['u'] }), 'request.uid is not a string'],
     [review({ uid: '' }), 'request.uid is empty'],
+    [review(deletion(), 'admission.k8s.io/v1beta1'), noReview],
     [review(deletion(), 'admission.k8s.io/v2'), noReview],
     [review(deletion(), 1), noReview],
     [{ request: deletion() }, noReview],

@@ -8,7 +8,7 @@ import {
   badRequest,
 } from '../../../src/webhook/admission/response.ts';
 
-const REVIEW_ID = { apiVersion: 'admission.k8s.io/v1', uid: 'u1' } as const;
+const REVIEW_ID = { uid: 'u1' };
 
 describe('the response', () => {
   test('to an allowed request is minimal', () => {
@@ -19,10 +19,10 @@ describe('the response', () => {
     });
   });
 
-  test('carries warnings and audit annotations, in the API version of the request', () => {
+  test('carries warnings and audit annotations', () => {
     const audit = { decision: 'allow', reason: 'Spared', guard: 'default/etcd', member: '' };
-    expect(allowed({ ...REVIEW_ID, apiVersion: 'admission.k8s.io/v1beta1' }, { warnings: ['last'], audit })).toEqual({
-      apiVersion: 'admission.k8s.io/v1beta1',
+    expect(allowed(REVIEW_ID, { warnings: ['last'], audit })).toEqual({
+      apiVersion: 'admission.k8s.io/v1',
       kind: 'AdmissionReview',
       response: {
         uid: 'u1',

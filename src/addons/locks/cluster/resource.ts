@@ -54,7 +54,7 @@ export function getRawStatus(object: KubernetesObject): Json {
 const objectWithSpec = z.object({ spec: lockSpec });
 
 /**
- * Parses an ExclusiveLock. Never throws. A stored spec can be invalid if an older API server accepted it or a newer
+ * Parses an ExclusiveLock. Never throws. A stored spec can be invalid if it was stored without validation or a newer
  * etcd-guard wrote it. Its valid fields are then enforced, and an invalid field never weakens the lock. The exception
  * is an invalid selector, which disables the lock because the objects to lock are then unknown.
  */

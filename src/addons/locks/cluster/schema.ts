@@ -64,7 +64,6 @@ export const lockSpec = z.strictObject({
     .default([...DEFAULT_RESOURCES]),
   // The only actors that may change the locked objects.
   exclusive: z.array(actor).max(64).default([]),
-  // This field has no default: API servers before 1.21 treat an empty string as a default of null.
   reason: z.string().max(1024).optional(),
   until: dateTime.optional(),
   enforcement: z.enum(['Deny', 'Warn']).default('Deny'),

@@ -22,7 +22,7 @@ async function expectProtected(stage: Stage): Promise<void> {
 /** The uninstall of an earlier installation has removed this etcd's EtcdGuard, its label and its Role. */
 async function allowSecrets(stage: Stage): Promise<void> {
   await applyGuard(stage);
-  await applyEtcdWithTls(stage, 'protected');
+  await applyEtcdWithTls('protected');
   await awaitProtected(stage);
   await uninstallGuard();
   await installChart();
@@ -61,28 +61,24 @@ export const AUTO_PROTECT_SCENARIOS: readonly Scenario[] = [
   {
     name: 'auto-protect-tls',
     purpose: 'auto-protect protects an etcd with TLS once it may read Secrets',
-    needsPolicies: true,
     run: allowSecrets,
   },
   {
     name: 'opt-out',
     purpose: 'a StatefulSet opts out of auto-protect, and opts in again',
     installation: AUTO_PROTECT,
-    needsPolicies: true,
     run: optOutAndIn,
   },
   {
     name: 'namespace-label',
     purpose: "auto-protect puts the namespace's label back",
     installation: AUTO_PROTECT,
-    needsPolicies: true,
     run: removeLabel,
   },
   {
     name: 'scale-to-zero',
     purpose: 'auto-protect lets etcd stop and start',
     installation: AUTO_PROTECT,
-    needsPolicies: true,
     run: scaleToZeroAndBack,
   },
 ];

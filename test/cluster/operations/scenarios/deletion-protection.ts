@@ -66,7 +66,6 @@ export const DELETION_PROTECTION: Scenario = {
   purpose: "a deleted StatefulSet's data is kept, until the printed command lifts the protection",
   installation: AUTO_PROTECT,
   changesInstallation: true,
-  needsPolicies: true,
   async run(stage) {
     await recreateStatefulSet(stage);
     await deleteData();

@@ -26,10 +26,10 @@ async function deleteBothFollowers(stage: Stage): Promise<void> {
 
 /** Evicts one pod as drains and autoscalers do. Like them, it retries while the PDB has not caught up. */
 async function evictLeader(stage: Stage): Promise<void> {
-  const { cluster, platform, etcd } = stage;
+  const { cluster, etcd } = stage;
   const { leader } = await readRoles(stage);
   const metadata = { name: leader, namespace: etcd.namespace };
-  const eviction = { apiVersion: platform.evictionVersion, kind: 'Eviction', metadata };
+  const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata };
   await replacePod(stage, leader, async () => {
     const answer = await waitUntil('the PDB allows the eviction', async () => {
       const request = cluster.request('POST', `${etcd.path}/pods/${leader}/eviction`, eviction);

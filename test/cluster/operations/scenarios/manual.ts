@@ -165,7 +165,6 @@ export const MANUAL: readonly Scenario[] = [
     name: 'observing',
     purpose: "the manual's commands show a replica's readiness and the status page",
     installation: AUTO_PROTECT,
-    needsPolicies: true,
     run: observe,
   },
   {
@@ -173,7 +172,6 @@ export const MANUAL: readonly Scenario[] = [
     purpose: 'a certificate of your own is renewed and gets a new CA, and every review is answered',
     installation: AUTO_PROTECT,
     changesInstallation: true,
-    needsPolicies: true,
     run: manageCertificate,
   },
   {
@@ -181,7 +179,6 @@ export const MANUAL: readonly Scenario[] = [
     purpose: 'the roles, the token for the metrics and the egress rules of docs/operate/security.md',
     installation: AUTO_PROTECT,
     changesInstallation: true,
-    needsPolicies: true,
     run: harden,
   },
   {
@@ -189,7 +186,6 @@ export const MANUAL: readonly Scenario[] = [
     purpose: "on the host's network, the manual's commands show a replica's readiness and the status page",
     installation: AUTO_PROTECT,
     changesInstallation: true,
-    needsPolicies: true,
     run: observeOnHostNetwork,
   },
 ];

@@ -16,14 +16,12 @@ export const OTHER_SUITES: readonly Scenario[] = [
     name: 'repairs',
     purpose: 'all scenarios of scripts/e2e-repairs.sh',
     installation: CHART,
-    needsPolicies: true,
     run: () => runSuite('test/cluster/repairs/main.ts'),
   },
   {
     name: 'judge',
     purpose: 'one seed of test/cluster/restore-judge for each fault',
     installation: CHART,
-    needsPolicies: true,
     run: () => runSuite('test/cluster/restore-judge/main.ts', '--seeds', '1-6'),
   },
 ];

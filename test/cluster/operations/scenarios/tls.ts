@@ -11,7 +11,7 @@ export const TLS: Scenario = {
   changesInstallation: true,
   async run(stage) {
     await kubectl('delete', 'namespace', 'etcd', '--timeout=5m');
-    await applyEtcdWithTls(stage, 'protected');
+    await applyEtcdWithTls('protected');
     await awaitProtected(stage);
     await expectLeaderKept(stage);
     await deleteFollower(stage);

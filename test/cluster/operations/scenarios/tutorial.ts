@@ -47,7 +47,6 @@ async function deleteAndDrain(stage: Stage): Promise<void> {
 export const TUTORIAL: Scenario = {
   name: 'tutorial',
   purpose: 'the commands of docs/tutorial.md print what the page shows, and leave nothing behind',
-  needsPolicies: true,
   async run(stage) {
     await install(stage);
     const summary = await underWrites(stage, deleteAndDrain);
