@@ -235,7 +235,7 @@ jobs:
         run: |
           home="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
           {
-            printf '```\nhelm install etcd-guard oci://%s/charts/etcd-guard --version %s -n etcd-guard --create-namespace --wait --set autoProtect.enabled=true --set autoProtect.failurePolicy=FailForEtcd --set autoProtect.deletionProtection=true\n```\n\n' \
+            printf '```\nhelm install etcd-guard oci://%s/charts/etcd-guard --version %s -n etcd-guard --create-namespace --wait\n```\n\n' \
               "${IMAGE%@*}" "$VERSION"
             printf 'or, to protect each etcd by hand:\n\n```\nkubectl apply -f %s/releases/download/%s/install.yaml\n```\n\n' "$home" "$GITHUB_REF_NAME"
             printf 'Image: `%s`. [How to check who built it](%s/blob/%s/docs/dev/releasing.md#checking-a-release)\n' \
