@@ -2,7 +2,6 @@ import { execa } from 'execa';
 import { globSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { readInlineCode } from '../harness/docs/inline-code.ts';
 import { readOffSwitch } from '../harness/docs/off-switch.ts';
 import { readPage } from '../harness/docs/pages.ts';
 import { listKustomizations, readOwnObjects, ROOT } from './manifests.ts';
@@ -59,23 +58,25 @@ describe('the end of deletion protection', () => {
   });
 });
 
-test("each command that installs the chart sets the README's values", () => {
+test('each command that installs the chart sets no value but the image and the mode', () => {
   const commands = ['README.md', 'deploy/chart/README.md', '.github/workflows/release.yml', ...PAGES].flatMap(
     (file) => readPage(file).match(/helm (?:install|upgrade --install) etcd-guard .*--create-namespace.*/g) ?? [],
   );
-  const values = /^helm install .*/m.exec(readPage('README.md'))?.[0].match(/--set \S+/g) ?? [];
-  expect(values).toHaveLength(3);
-  // Kubernetes before 1.30 has no auto-protect.
-  const forOldKubernetes = readInlineCode('docs/install/platforms.md', 'helm install etcd-guard');
-  const others = commands.filter((command) => !values.every((value) => command.includes(value)));
-  expect(others).toEqual([expect.stringContaining(forOldKubernetes)]);
+  const keys = commands.flatMap((command) => command.match(/(?<=--set\S* )[^=]+/g) ?? []);
+  expect(new Set(keys)).toEqual(new Set(['image.repository', 'mode']));
+  expect(/^helm install .*/m.exec(readPage('README.md'))?.[0]).not.toContain('--set');
+});
+
+test('the table of components lists each directory in deploy/webhook/components', () => {
+  const [, section = ''] = readPage('docs/install/kustomize.md').split('## Components\n');
+  const names = section.match(/^\|[^|]+/gm)?.flatMap((cell) => cell.match(/(?<=`)[\w-]+(?=`)/g) ?? []);
+  expect(names?.toSorted()).toEqual(readdirSync(join(ROOT, 'deploy/webhook/components')).toSorted());
 });
 
 test("only the pages that build from a checkout run Helm on the checkout's chart", () => {
   const pages = PAGES.filter((page) => /helm .* deploy\/chart/.test(readPage(page)));
   expect(pages.toSorted()).toEqual([
     'docs/install/installation.md',
-    'docs/install/platforms.md',
     'docs/install/upgrading.md',
     'docs/operate/metrics.md',
     'docs/tutorial.md',

@@ -76,7 +76,7 @@ test.each(COMBINATIONS)(
   { timeout: MINUTES_MS },
   async (earlier, later) => {
     const pasteInRelease = await openShell(earlier, await buildEarlierCheckout(LATEST_RELEASE));
-    await pasteInRelease(`${INSTALL} --set image.tag=released,nodeSelector.pool=system`);
+    await pasteInRelease(`${INSTALL} --set image.tag=released,nodeSelector.pool=system,autoProtect.enabled=true`);
     const released = await waitForProtection();
     expect(released).toMatchObject({ image: RELEASED_IMAGE });
 
@@ -87,9 +87,11 @@ test.each(COMBINATIONS)(
     await paste(ROLLBACK);
     expect(await waitForProtection()).toEqual(released);
 
-    // This flag also keeps the old chart's defaults.
-    await paste(UPGRADE.replace('--reset-then-reuse-values', '--reuse-values'));
-    expect(await waitForProtection()).toMatchObject(upgraded);
+    // This flag also keeps the old chart's defaults, of which one no longer exists.
+    await expect(paste(UPGRADE.replace('--reset-then-reuse-values', '--reuse-values'))).rejects.toThrow(
+      'matchConditions',
+    );
+    expect(await waitForProtection()).toEqual(released);
     await expectUninstall(later);
   },
 );

@@ -384,16 +384,15 @@ describe('an installation', () => {
     );
 
     test(
-      'takes two commands on an empty cluster: helm install, and applying what init prints',
+      'without auto-protect, takes two commands: helm install, and applying what init prints',
       async () => {
         await cluster.api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/protect-');
         const checkout = await Checkout.create(cluster.api, { program: inject('program'), helm });
         onTestFinished(() => checkout.remove());
-        const install = readInlineCode('docs/install/platforms.md', 'helm install etcd-guard', {
-          REGISTRY: 'example.com',
-        });
-        expect(await checkout.paste(install)).toContain('protects no etcd');
-        await checkout.paste(readBlock('docs/install/installation.md:apply-guard', { NS: 'default' }));
+        const install = readBlock('docs/install/installation.md:install', { REGISTRY: 'example.com' }).trim();
+        const value = readInlineCode('docs/install/installation.md', 'autoProtect.enabled');
+        expect(await checkout.paste(`${install} --set ${value}`)).toContain('protects no etcd');
+        await checkout.paste(readBlock('docs/protect/protect-your-etcd.md:apply'));
         await etcd.isWatched();
         const guards = await cluster.api.kubectl('get', 'etcdguards', '-n', 'default', '-o', 'name');
         expect(guards.stdout).toBe('etcdguard.etcd-guard.io/etcd');

@@ -64,7 +64,7 @@ test('each link of a release leads to a file of the repository', async () => {
 
 test('each alert of a release links to its runbook, and still has its path', async () => {
   const alerts = await readAlerts(join(release.path, 'etcd-guard.rules.yml'));
-  const template = await readFile(join(release.path, 'etcd-guard/templates/prometheusrule.yaml'), 'utf8');
+  const template = await readFile(join(release.path, 'etcd-guard/files/prometheus-rule.yaml'), 'utf8');
   expect(alerts).not.toEqual([]);
   for (const { alert, annotations } of alerts) {
     const runbook = `docs/runbooks/${alert}.md`;

@@ -1,4 +1,4 @@
-// Runs the audit policy and the query of docs/reference/observability.md on the recommended installation.
+// Runs the audit policy and the query of docs/reference/observability.md on the default installation.
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';

@@ -92,7 +92,7 @@ describe('the README and docs/install/installation.md, in sequence', { timeout: 
   });
 
   test("init warns of what its manifests would change about auto-protect's EtcdGuard", async () => {
-    const { stderr } = await checkout.attempt(readBlock('docs/install/installation.md:print-guard', VALUES));
+    const { stderr } = await checkout.attempt(readBlock('docs/protect/protect-your-etcd.md:print'));
     expect(stderr).toContain('etcd-guard.io/protect from auto to enabled');
     expect(stderr).toContain('policy.shutdown of EtcdGuard etcd from Allow to Deny');
   });
@@ -176,18 +176,18 @@ describe('other ways to install the chart', { timeout: MINUTES_MS }, () => {
     // The harness has the image already.
     const withoutDocker = 'docker() { :; }; kind() { :; }\n';
     const install = readBlock('README.md:install-on-kind');
-    await checkout.paste(withoutDocker + addFlags(install, INSTALLATION, '--set autoProtect.deletionProtection'));
+    const value = readInlineCode(INSTALLATION, 'autoProtect.deletionProtection');
+    await checkout.paste(`${withoutDocker}${install.trim()} --set ${value}`);
     await cluster.waitForProtection('denied');
     const settings = await readSettings(admin);
     expect(install).toContain(`kind load docker-image ${String(settings['image'])}\n`);
     expect(settings['spec.policy.deletionProtection']).not.toBe(true);
   });
 
-  test('the values of docs/install/gitops.md, rendered without a cluster as by Argo CD, are the recommended ones', async () => {
+  test('the values of docs/install/gitops.md, rendered without a cluster as by Argo CD, give the objects that Helm installs', async () => {
     await checkout.write('values.yaml', readBlock('docs/install/gitops.md:values', VALUES));
     await checkout.paste(readBlock('docs/install/installation.md:install', VALUES));
-    const etcdOnly = readInlineCode('docs/install/gitops.md', 'webhook.etcdOnly');
-    const render = `helm template etcd-guard deploy/chart -n etcd-guard -f values.yaml --set ${etcdOnly}`;
+    const render = 'helm template etcd-guard deploy/chart -n etcd-guard -f values.yaml';
     const capabilities = '--kube-version 1.34.0 --api-versions etcd-guard.io/v1alpha1';
     const diff = await checkout.attempt(`${render} ${capabilities} | kubectl diff -f -`);
     expect(diff).toMatchObject({ exitCode: 0, stdout: '' });

@@ -1,11 +1,11 @@
 // The pages for kubectl build on each other, so each test follows them from the installation to the uninstall.
-import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
-import { addComponents } from '../../harness/docs/kustomization.ts';
+import { setComponents } from '../../harness/docs/kustomization.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
+import { GUARD_USER } from '../../harness/installations/guarded-cluster.ts';
 import { GUARD_PATH } from '../../harness/installations/settings.ts';
 import { UnprotectedCluster, type Protection } from '../../harness/installations/unprotected-cluster.ts';
 import { buildEarlierCheckout, buildEarlierProgram } from '../../harness/programs/earlier-program.ts';
@@ -16,7 +16,7 @@ const POLL = { timeout: 90_000, interval: 1_000 };
 const RELEASED_TAG = Object.entries(RELEASES).find(([, commit]) => commit === LATEST_RELEASE)?.[0] ?? '';
 const NEW_TAG = 'next';
 const REGISTRY = 'images.example.org';
-const NS = 'default';
+const IN_POD = 'kubectl exec -n etcd-guard deploy/etcd-guard --';
 const PRIVATE_REGISTRY = 'deploy/components/private-registry';
 
 let cluster: UnprotectedCluster;
@@ -51,7 +51,7 @@ async function expectRunning(image: string, protection: Protection): Promise<voi
 }
 
 const readNodeSelector = async () => (await cluster.readPodSpec())['nodeSelector'];
-const protect = (checkout: Checkout) => checkout.paste(readBlock('docs/install/installation.md:apply-guard', { NS }));
+const protect = (checkout: Checkout) => checkout.paste(readBlock('docs/protect/protect-your-etcd.md:apply'));
 
 /** Edits the component as docs/install/kustomize.md says for a registry without a password. */
 function setRegistry(checkout: Checkout): Promise<void> {
@@ -61,21 +61,16 @@ function setRegistry(checkout: Checkout): Promise<void> {
 }
 
 describe('with kubectl', { timeout: MINUTES_MS }, () => {
-  test('the core protects nothing until the manifests of init are applied, and is removed without the script', async () => {
-    await current.paste(readBlock('docs/install/installation.md:install-core'));
-    const printed = await current.attempt(readBlock('docs/install/installation.md:print-guard', { NS }));
-    expect(printed).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('kind: EtcdGuard') });
-    expect(printed.stderr).toContain(readInlineCode('docs/install/installation.md', 'no permission'));
-    await cluster.waitForProtection('none');
-
-    await protect(current);
+  test('deploy protects etcd, and is removed without the script', async () => {
+    await current.paste(readBlock('docs/install/installation.md:install-with-kubectl'));
     await expectRunning(`etcd-guard:${packageJson.version}`, 'denied');
     expect(await current.paste(readBlock('docs/install/installation.md:status'))).toMatch(
       /^default\/etcd +etcd-0 +3\/3 /m,
     );
 
-    await current.write('local/kustomization.yaml', readBlock('docs/install/kustomize.md:kustomization'));
-    expect(await current.paste('kubectl kustomize local')).toBe(await current.paste('kubectl kustomize deploy'));
+    const printed = await current.attempt(`${IN_POD} ${readBlock('docs/protect/protect-your-etcd.md:print')}`);
+    expect(printed).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('kind: EtcdGuard') });
+    expect(printed.stderr).toContain(readInlineCode('docs/protect/protect-your-etcd.md', 'no permission'));
 
     await current.paste(readBlock('docs/operate/guard-down.md:switch-off'));
     await current.paste(`${readInlineCode('docs/install/uninstall.md', 'kubectl delete')} deploy`);
@@ -84,13 +79,30 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     expect(await current.paste(`kubectl get ${types} -o name`)).not.toContain('etcd-guard');
   });
 
+  test("auto-protect's EtcdGuard stays active after auto-protect is turned off", async () => {
+    const canLabel = () => current.show(`kubectl auth can-i patch namespaces -A --as=${GUARD_USER}`);
+    const tryToDeleteGuard = () => current.show('kubectl delete etcdguard etcd --dry-run=server');
+    await current.paste(readBlock('docs/install/installation.md:install-with-kubectl'));
+    await expect.poll(tryToDeleteGuard, POLL).toContain('deletion protection');
+
+    const component = readInlineCode('docs/protect/auto-protect.md', 'no-auto-protect');
+    await current.write('local/kustomization.yaml', setComponents(`deploy/webhook/components/${component}`));
+    await current.paste(readBlock('docs/install/kustomize.md:apply'));
+    expect(await canLabel()).toBe('yes');
+    await current.paste(readBlock('docs/protect/auto-protect.md:revoke'));
+    await expect.poll(canLabel, POLL).toBe('no');
+    await cluster.waitForProtection('denied');
+    expect(await tryToDeleteGuard()).toContain('deletion protection');
+  });
+
   test('a kustomization of your own is switched to audit mode, upgraded, enforced and rolled back', async () => {
     const values = { DIRECTORY: 'local' };
+    // The base has taken the place of these components of the release.
     const autoProtect = ['auto-protect', 'auto-protect-deletion-protection'].map(
       (name) => `deploy/webhook/components/${name}`,
     );
     await setRegistry(old);
-    await old.write('local/kustomization.yaml', addComponents(PRIVATE_REGISTRY, ...autoProtect));
+    await old.write('local/kustomization.yaml', setComponents(PRIVATE_REGISTRY, ...autoProtect));
     await old.paste(readBlock('docs/install/kustomize.md:apply'));
     await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'denied');
     expect(await cluster.readPodSpec()).not.toHaveProperty('imagePullSecrets');
@@ -104,7 +116,7 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'reported');
     await expect.poll(tryToDeleteGuard, POLL).toMatchObject({ exitCode: 0 });
 
-    await current.paste(`cp -R '${join(old.path, 'local')}' .`);
+    await current.write('local/kustomization.yaml', setComponents(PRIVATE_REGISTRY));
     await setRegistry(current);
     await current.edit(`${PRIVATE_REGISTRY}/kustomization.yaml`, (text) =>
       text.replace(`newTag: ${packageJson.version}`, `newTag: ${NEW_TAG}`),
@@ -165,7 +177,6 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     const images = readInlineCode('docs/install/upgrading.md', 'images:', { TAG: NEW_TAG });
     await current.write('../mine/kustomization.yaml', example.replaceAll('../', '../etcd-guard/') + images);
     await current.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: '../mine' }));
-    await protect(current);
     await expectRunning(`etcd-guard:${NEW_TAG}`, 'reported');
   });
 

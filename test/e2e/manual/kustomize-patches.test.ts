@@ -4,11 +4,10 @@ import { parse, stringify } from 'yaml';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
-import { addComponents } from '../../harness/docs/kustomization.ts';
+import { setComponents } from '../../harness/docs/kustomization.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { readSettings } from '../../harness/installations/settings.ts';
 import { UnprotectedCluster } from '../../harness/installations/unprotected-cluster.ts';
-import { findHelmBinary } from '../../harness/programs/helm.ts';
 
 const POLL = { timeout: 90_000, interval: 1_000 };
 const COMPONENTS = 'deploy/webhook/components';
@@ -20,7 +19,7 @@ let checkout: Checkout;
 beforeAll(async () => {
   const program = inject('program');
   cluster = await UnprotectedCluster.start({ [packageJson.version]: program }, 135);
-  checkout = await Checkout.create(cluster.guard.api, { program, helm: await findHelmBinary() });
+  checkout = await Checkout.create(cluster.guard.api, { program });
 });
 
 afterEach(() => checkout.paste('scripts/uninstall.sh'));
@@ -40,20 +39,9 @@ async function install(kustomization: string): Promise<void> {
   await checkout.paste(readBlock('docs/install/kustomize.md:apply'));
 }
 
-async function protect(): Promise<void> {
-  await checkout.paste(readBlock('docs/install/installation.md:apply-guard', { NS: 'default' }));
-  await cluster.waitForProtection('denied');
-}
-
 async function stopReplicas(): Promise<void> {
   await checkout.paste('kubectl scale deployment etcd-guard -n etcd-guard --replicas=0');
   await expect.poll(() => checkout.paste('kubectl get pods -n etcd-guard -o name'), POLL).toBe('');
-}
-
-/** Returns the failure policy of each webhook in the configuration that this kubectl command prints. */
-async function listPolicies(command: string): Promise<readonly string[]> {
-  const template = '{range .webhooks[*]}{.name}={.failurePolicy} {end}';
-  return (await checkout.paste(`${command} -o 'jsonpath=${template}'`)).split(' ').toSorted();
 }
 
 /** Returns an entry of `patches`. */
@@ -71,7 +59,7 @@ test('the patches change the Deployment and the egress, and the annotation for A
       formatPatch({ kind: 'NetworkPolicy' }, { apiVersion: 'networking.k8s.io/v1', ...policy }) +
       readInlineCode('docs/install/platforms.md', 'commonAnnotations'),
   );
-  await protect();
+  await cluster.waitForProtection('denied');
   expect(await readSettings(cluster.guard.api.admin)).toMatchObject({
     replicas: 1,
     'args.--listen': ':10260',
@@ -90,24 +78,19 @@ test('the patches change the Deployment and the egress, and the annotation for A
   });
 });
 
-test("the patch for the failure policy gives the webhooks of the chart's value Fail", async () => {
-  const restarts = readInlineCode('docs/install/kustomize.md', 'restarts.auto');
-  const patch = readBlock('docs/install/kustomize.md:patch-failure-policy');
-  const withRestarts = patch.replace(/^(.*)pods\.auto\.etcd-guard\.io(.*\n)/m, `$&$1${restarts}$2`);
-  const components = addComponents(`${COMPONENTS}/auto-protect`, `${COMPONENTS}/restarts`);
-  await install(`${components}patches:\n${withRestarts}`);
+test('with the component for the failure policy Fail, no PVC can be deleted during an outage', async () => {
+  const name = readInlineCode('docs/operate/guard-down.md', 'failure-policy-fail');
+  await install(setComponents(`${COMPONENTS}/${name}`));
   await cluster.waitForProtection('denied');
-
-  const values = `autoProtect.enabled=true,restarts.enabled=true,${readInlineCode('docs/install/kustomize.md', 'autoProtect.failurePolicy')}`;
-  const render = `helm template deploy/chart --kube-version 1.34.0 --set ${values} -s templates/validatingwebhookconfiguration.yaml`;
-  expect(await listPolicies('kubectl get validatingwebhookconfiguration etcd-guard')).toEqual(
-    await listPolicies(`${render} | kubectl create --dry-run=client -f -`),
-  );
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'uploads' }, spec };
+  await cluster.guard.api.admin.create('/api/v1/namespaces/default/persistentvolumeclaims', claim);
+  await stopReplicas();
+  expect(await checkout.show('kubectl delete pvc uploads --dry-run=server')).toContain('failed calling webhook');
 });
 
 test('with another namespaceSelector and the same change to isSelected, the webhook decides about PVCs', async () => {
-  const components = addComponents(`${COMPONENTS}/auto-protect`, `${COMPONENTS}/auto-protect-deletion-protection`);
-  await install(components);
+  await install(KUSTOMIZATION);
   const path = '.spec.variables[*].name';
   const index = (await read('validatingadmissionpolicy/deletion-protection.etcd-guard.io', path))
     .split(' ')
@@ -123,7 +106,7 @@ test('with another namespaceSelector and the same change to isSelected, the webh
   const selector = { matchLabels: { 'etcd-guard.io/protect': 'mine' } };
   const isSelected = "variables.labels[?'etcd-guard.io/protect'].orValue('') == 'mine'";
   await install(
-    `${components}patches:\n` +
+    `${KUSTOMIZATION}patches:\n` +
       formatPatch({ kind: 'ValidatingWebhookConfiguration' }, [
         { op: 'replace', path: `/webhooks/${claims}/namespaceSelector`, value: selector },
       ]) +
@@ -143,7 +126,7 @@ test('without the permission to create Secrets, the empty Secret is filled, also
   await install(`${KUSTOMIZATION.replace('resources:\n', '$&  - secret.yaml\n')}patches:\n${withhold}`);
   const canCreate = 'kubectl auth can-i create secrets -n etcd-guard --as=system:serviceaccount:etcd-guard:etcd-guard';
   expect(await checkout.show(canCreate)).toBe('no');
-  await protect();
+  await cluster.waitForProtection('denied');
 
   const first = await readCa();
   await checkout.paste(readBlock('docs/operate/certificates.md:replace-ca', { DIRECTORY: 'local' }));
@@ -151,10 +134,8 @@ test('without the permission to create Secrets, the empty Secret is filled, also
   expect(await readCa()).not.toBe(first);
 });
 
-test("with their conditions, locks allow the namespace controller's deletions during an outage", async () => {
-  const name = readInlineCode('docs/protect/locks.md', 'exclusive-locks-conditions');
-  const components = ['exclusive-locks', name].map((component) => `../${COMPONENTS}/${component}`);
-  await install(stringify({ resources: ['../deploy/webhook'], components }));
+test("locks allow the namespace controller's deletions during an outage", async () => {
+  await install(setComponents(readInlineCode('docs/protect/locks.md', `${COMPONENTS}/exclusive-locks`)));
   await checkout.paste(`kubectl create configmap settings
     kubectl label namespace default etcd-guard.io/lock=enabled`);
   await stopReplicas();
@@ -170,7 +151,7 @@ test('the overlay fail-open protects the leader only while etcd-guard is up', as
     `kubectl apply -k ${readInlineCode('docs/install/kustomize.md', 'deploy/overlays/webhook/fail')}`,
   );
   await cluster.guard.waitForRollout();
-  await protect();
+  await cluster.waitForProtection('denied');
   await stopReplicas();
   expect(await checkout.show('kubectl delete pod etcd-0 --dry-run=server')).toContain('"etcd-0" deleted');
 });
@@ -179,7 +160,7 @@ test('the overlay private-registry sets the image and the pull secret', async ()
   const overlay = readInlineCode('docs/install/kustomize.md', 'deploy/overlays/webhook/private');
   await checkout.paste(`kubectl apply -k ${overlay}`);
   await cluster.guard.waitForRollout();
-  await protect();
+  await cluster.waitForProtection('denied');
   expect(await cluster.readPodSpec()).toMatchObject({
     image: `registry.example.com/etcd-guard:${packageJson.version}`,
     imagePullSecrets: [{ name: 'registry' }],

@@ -49,7 +49,7 @@ afterAll(async () => {
 const readStatus = () => checkout.paste(readBlock('docs/reference/etcdguard.md:check-password'));
 
 describe('"Add a password" of docs/reference/etcdguard.md, in sequence', { timeout: MINUTES_MS }, () => {
-  test('the recommended installation alone skips the etcd cluster', async () => {
+  test('the default installation skips the etcd cluster', async () => {
     await checkout.paste(readBlock('docs/install/installation.md:install', VALUES));
     await expect.poll(readStatus, POLL).toMatch(/^default\/etcd +StatefulSet +NeedsSecrets$/m);
   });

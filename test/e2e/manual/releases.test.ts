@@ -66,11 +66,10 @@ test('Helm installs, upgrades and uninstalls the release', MINUTES, async () => 
   expect(await listObjects()).not.toContain('etcd-guard');
 });
 
-test("kubectl installs the release's manifest and its deletion protection", MINUTES, async () => {
-  const apply = useDownloads(readBlock('docs/dev/releasing.md:manifest'));
-  await checkout.paste(apply);
+test("kubectl installs the release's manifest, with deletion protection", MINUTES, async () => {
+  await checkout.paste(useDownloads(readBlock('docs/dev/releasing.md:manifest')));
   expect(await readContainer('image')).toBe(IMAGE);
-  await checkout.paste(apply.replace('install.yaml', 'deletion-protection.yaml'));
+  expect(await readContainer('args')).toContain('--auto-protect-deletion-protection');
   expect(await listObjects()).toContain('/deletion-protection.etcd-guard.io');
 
   await checkout.paste('bash uninstall.sh');
