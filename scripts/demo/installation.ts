@@ -7,7 +7,7 @@ import type { Guard } from './guard.ts';
 
 const DEPLOY = fileURLToPath(new URL('../../deploy/', import.meta.url));
 const RESOURCES = ['webhook/10-crd.yaml', 'webhook/20-rbac.yaml'];
-const POLICY = 'webhook/components/deletion-protection/policy.yaml';
+const POLICY = 'webhook/80-deletion-protection.yaml';
 const CRD = 'etcdguards.etcd-guard.io';
 
 /** The user in the shipped ClusterRoleBinding. */
