@@ -4,15 +4,14 @@ import { dirname, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { listComponents } from '../../scripts/chart/samples.ts';
 import { parseConfig } from '../../src/cli/options.ts';
+import { COMPONENTS } from '../deploy/installations.ts';
 import {
   DEPLOY,
   listKustomizations,
   parseObjects,
   findOnly,
   render,
-  renderText,
   renderTogether,
   ROOT,
   type Manifest,
@@ -28,12 +27,6 @@ import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/pr
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { until } from '../harness/processes/until.ts';
 
-/** Maps a component to the components that it requires. */
-const NEEDED: Readonly<Record<string, readonly string[]>> = {
-  'webhook/components/etcd-only': ['webhook/components/match-conditions'],
-  'webhook/components/fail-for-etcd': ['webhook/components/match-conditions'],
-  'webhook/components/auto-protect-deletion-protection': ['webhook/components/deletion-protection'],
-};
 const UNINSTALL = join(ROOT, 'scripts/uninstall.sh');
 const AS_GUARD = '--as=system:serviceaccount:etcd-guard:etcd-guard';
 /** What the API server says when a webhook that must answer does not. */
@@ -57,13 +50,6 @@ function renderPath(path: string): Promise<readonly Manifest[]> {
 }
 
 describeOnce('the rendered kustomizations', () => {
-  test('of fail-open differ from the base in failurePolicy alone', async () => {
-    const base = await renderText(kubectl, join(DEPLOY, 'webhook'));
-    expect(await renderText(kubectl, join(DEPLOY, 'overlays/webhook/fail-open'))).toBe(
-      base.replace('failurePolicy: Fail', 'failurePolicy: Ignore'),
-    );
-  });
-
   test('of cert-manager serve its certificate, and omit the permissions for a self-managed one', async () => {
     const objects = await renderPath('overlays/webhook/cert-manager');
     const { container, pod } = workload(findOnly(objects, 'Deployment'));
@@ -93,21 +79,12 @@ describeOnce('the rendered kustomizations', () => {
     expect(pod.imagePullSecrets).toEqual([{ name: 'registry' }]);
   });
 
-  test('accept the components match-conditions, monitoring, dashboard and secrets', async () => {
+  test('accept the components monitoring, dashboard and secrets', async () => {
     const objects = await renderTogether(
       kubectl,
       ['webhook'],
-      ['match-conditions', 'monitoring', 'dashboard', 'secrets'].map((name) => `webhook/components/${name}`),
+      ['monitoring', 'dashboard', 'secrets'].map((name) => `webhook/components/${name}`),
     );
-    expect(findOnly(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
-      { matchConditions: [{ name: 'not-terminating-already' }] },
-      { matchConditions: [{ name: 'takes-pods' }] },
-      { name: 'claims.etcd-guard.io' },
-      { name: 'advice.etcd-guard.io' },
-      { name: 'pods.auto.etcd-guard.io', matchConditions: [{ name: 'not-terminating-already' }] },
-      { name: 'statefulsets.auto.etcd-guard.io', matchConditions: [{ name: 'takes-pods' }] },
-      { name: 'claims.auto.etcd-guard.io' },
-    ]);
     expect(findOnly(objects, 'PodMonitor').metadata.namespace).toBe('etcd-guard');
     expect(findOnly(objects, 'PrometheusRule').metadata.namespace).toBe('etcd-guard');
     expect(findOnly(objects, 'ConfigMap')).toMatchObject({
@@ -133,7 +110,6 @@ describeOnce('the rendered kustomizations', () => {
     expect(spec['strategy']).toMatchObject({ rollingUpdate: { maxUnavailable: 1, maxSurge: 0 } });
     const { labels } = findOnly(objects, 'Namespace').metadata;
     expect(labels).toEqual({
-      'kubernetes.io/metadata.name': 'etcd-guard',
       'pod-security.kubernetes.io/enforce': 'privileged',
       'pod-security.kubernetes.io/warn': 'privileged',
     });
@@ -193,7 +169,7 @@ describeOnce('the rendered kustomizations', () => {
   test('create nothing outside the namespace that uninstall.sh does not remove', async () => {
     const { stdout } = await execa(UNINSTALL, ['--dry-run']);
     const names = stdout.split(/\s+/);
-    const all = [...(await listComponents(ROOT)), 'secrets'];
+    const all = [...COMPONENTS.filter((name) => name !== 'audit-mode' && !name.startsWith('no-')), 'secrets'];
     const objects = await renderTogether(
       kubectl,
       ['webhook'],
@@ -447,9 +423,7 @@ describe('on a real API server', () => {
         });
       const base = path.startsWith('etcd') ? 'etcd' : 'webhook';
       const all =
-        kindOfFolder === 'Kustomization'
-          ? await renderPath(path)
-          : await renderTogether(kubectl, [base], [...(NEEDED[path] ?? []), path]);
+        kindOfFolder === 'Kustomization' ? await renderPath(path) : await renderTogether(kubectl, [base], [path]);
       const objects = all.filter(hasKind);
       expect(objects.length).toBeGreaterThan(2);
       const items = objects.filter((object) => !taken.has(JSON.stringify(object)));

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { CHART } from '../../scripts/chart/files.ts';
-import { listComponents } from '../../scripts/chart/samples.ts';
 import { parseConfig } from '../../src/cli/options.ts';
 import { renderNotes } from '../deploy/chart-notes.ts';
+import { COMPONENTS } from '../deploy/installations.ts';
 import { DEPLOY, findOnly, parseObjects, renderTogether, ROOT, type Manifest } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
@@ -133,16 +133,16 @@ describe('the chart with mode=audit', () => {
     expect(summarize(await renderChart([...settings, 'mode=audit']))).toEqual(predictAuditMode(enforcing));
   });
 
-  test.each(['1.20.0', '1.29.0', '1.36.0'])('denies nothing with the defaults on Kubernetes %s', async (version) => {
+  test.each(['1.30.0', '1.36.0'])('denies nothing with the defaults on Kubernetes %s', async (version) => {
     const audit = await renderChart(['mode=audit'], version);
     expect(summarize(audit)).toEqual(predictAuditMode(await renderChart([], version)));
   });
 
   test.each([
-    ['without', ['certificate.source=secret', 'webhook.failurePolicy=Ignore']],
-    ['with', ['autoProtect.enabled=true', 'autoProtect.deletionProtection=true']],
+    ['without', ['autoProtect.enabled=false', 'certificate.source=secret', 'webhook.failurePolicy=Ignore']],
+    ['with', []],
   ])('has notes that show the mode and claim no protection, %s auto-protect', async (_, settings) => {
-    const notes = await renderNotes(`--set=${settings.join()},mode=audit`);
+    const notes = await renderNotes(`--set=${[...settings, 'mode=audit'].join()}`);
     expect(notes).toContain('AUDIT MODE');
     expect(notes.match(/protect\w*( nothing)?/gi)).toEqual(['protects nothing']);
   });
@@ -157,7 +157,7 @@ test.each([
 });
 
 const overlays = (await readdir(join(DEPLOY, 'overlays/webhook'))).map((name) => `overlays/webhook/${name}`);
-const components = (await listComponents(ROOT)).filter((name) => name !== 'audit-mode');
+const components = COMPONENTS.filter((name) => name !== 'audit-mode' && !name.startsWith('no-'));
 
 function renderComponents(base: string, names: readonly string[]): Promise<readonly Manifest[]> {
   return renderTogether(
@@ -168,7 +168,7 @@ function renderComponents(base: string, names: readonly string[]): Promise<reado
 }
 
 describe('the component audit-mode', () => {
-  test.each(['.', 'webhook', ...overlays])('denies nothing on top of %s', async (base) => {
+  test.each(['.', ...overlays])('denies nothing on top of %s', async (base) => {
     const audit = await renderComponents(base, ['audit-mode']);
     expect(summarize(audit)).toEqual(predictAuditMode(await renderComponents(base, [])));
   });

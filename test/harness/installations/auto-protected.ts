@@ -32,17 +32,18 @@ const workloadSchema = z.object({
 export const FAIL_FOR_ETCD = 'autoProtect.failurePolicy=FailForEtcd';
 export const DELETION_PROTECTION = 'autoProtect.deletionProtection=true';
 
-/** Installs or upgrades the chart with `autoProtect.enabled` and these values. */
+/** Installs or upgrades the chart with these values, and the defaults of all others. */
 export async function installChart(
   api: KubeApiserver,
-  values: readonly string[],
+  values: readonly string[] = [],
   chart = join(ROOT, CHART),
 ): Promise<void> {
   await execa(await findHelmBinary(), [
     ...'upgrade --install etcd-guard -n etcd-guard --create-namespace'.split(' '),
     chart,
     `--kubeconfig=${api.kubeconfig}`,
-    `--set=${['autoProtect.enabled=true', ...values].join(',')}`,
+    '--reset-values',
+    ...values.map((value) => `--set=${value}`),
   ]);
 }
 
@@ -75,7 +76,6 @@ export async function startChartReplica(options: {
 
 /**
  * An API server with the chart installed as the README does, and one replica with the chart's arguments and rights.
- * Deletion protection is off unless a test passes its value, since most delete their namespaces.
  * Pods are made here and not by their controller, which takes minutes for hundreds.
  */
 export class AutoProtected {
@@ -105,7 +105,7 @@ export class AutoProtected {
       authority,
     }: {
       readonly prepare?: (api: KubeApiserver) => Promise<void>;
-      /** More chart values. */
+      /** Chart values that differ from the defaults. */
       readonly values?: readonly string[];
       readonly controllers?: readonly string[];
       readonly apiArgs?: readonly string[];
@@ -121,7 +121,7 @@ export class AutoProtected {
     return cluster;
   }
 
-  /** Installs or upgrades the chart with these additional values, and restarts the replica. */
+  /** Installs or upgrades the chart with these values, and restarts the replica. */
   async install(...values: readonly string[]): Promise<void> {
     await this.stopReplica();
     await this.upgrade(...values);
@@ -130,7 +130,7 @@ export class AutoProtected {
 
   /** As `install`, but leaves the replica as it is. */
   async upgrade(...values: readonly string[]): Promise<void> {
-    await installChart(this.api, [FAIL_FOR_ETCD, ...values]);
+    await installChart(this.api, values);
   }
 
   async startReplica(program = this.#program): Promise<void> {

@@ -24,7 +24,7 @@ export interface StartingPoint {
 }
 
 /**
- * The recommended installation with a private registry, and a checkout in which to paste the manual's commands.
+ * The default installation with a private registry, and a checkout in which to paste the manual's commands.
  * Auto-protect has created the EtcdGuard default/etcd, with TLS and a password.
  */
 export class InstallationInUse {
@@ -97,19 +97,9 @@ export class InstallationInUse {
   }
 
   async #installKustomization(): Promise<void> {
-    const components = [
-      'match-conditions',
-      'deletion-protection',
-      'spread-by-revision',
-      'auto-protect',
-      'auto-protect-deletion-protection',
-      'auto-protect-secrets',
-      'etcd-only',
-      'fail-for-etcd',
-    ].map((name) => `../deploy/webhook/components/${name}`);
     const kustomization = {
       resources: ['../deploy/webhook'],
-      components: ['../deploy/components/private-registry', ...components],
+      components: ['../deploy/components/private-registry', '../deploy/webhook/components/auto-protect-secrets'],
     };
     await this.#checkout.write('local/kustomization.yaml', stringify(kustomization));
     const startTrial = readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: 'local' });
