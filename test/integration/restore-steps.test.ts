@@ -7,6 +7,7 @@ import { copyFile, mkdir, open, readdir, readFile, writeFile } from 'node:fs/pro
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
+import { gunzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { getNumber } from '../../src/restore/io/fields.ts';
 import { CHECKSUM_BYTES, openSnapshot } from '../../src/restore/io/files.ts';
@@ -26,6 +27,7 @@ import { requireBinary } from '../harness/programs/require-binary.ts';
 import { casesNightly } from '../harness/runner/once.ts';
 import { until } from '../harness/processes/until.ts';
 import { buildMember, SETTINGS } from '../restore/objects.ts';
+import { listFixtures } from '../stored/fixtures.ts';
 
 const WORKS = 'exec "$@"';
 
@@ -417,3 +419,15 @@ test("the search finds etcd's files and the markers, and only empty directories 
     `${layout.wal}/0000000000000000-0000000000000000.wal`,
   ]);
 });
+
+test.each(listFixtures('member.tar.gz'))(
+  'an archive that %s has saved gives all its writes',
+  async (_release, path) => {
+    const { work, sandbox } = await openShell(await findInstalled());
+    await writeFile(`${work}.tar`, gunzipSync(await readFile(path)));
+    const archive = await openSnapshot(`${work}.tar`);
+    expect(archive.format).toBe('archive');
+    expect(await sandbox.replay(archive)).not.toBeNull();
+    expect(await sandbox.examine()).toMatchObject({ revision: 4, keys: 3 });
+  },
+);

@@ -333,7 +333,12 @@ class FakeRun {
       },
       awaitStop: () => step('awaitStop', (pod) => void (pod.isRunning &&= pod.image === IMAGE)),
       testWrite: () => step('testWrite', (pod) => void serve(pod)),
-      readCompaction: () => step('readCompaction', (pod) => getRevision({ ...LAST_NIGHT, bump: serve(pod).bump })),
+      readCompaction: () =>
+        step('readCompaction', (pod) => {
+          const data = serve(pod);
+          const restored = data.writes.filter((write) => simulated.acknowledged.get(write) === OLD.cluster);
+          return getRevision({ ...data, writes: restored });
+        }),
       readFingerprint: ({ revision }) =>
         step('readFingerprint', (pod) => {
           const data = serve(pod);

@@ -1,0 +1,143 @@
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { AutoProtectController } from '../../src/discovery/auto/controller.ts';
+import { isAutoMade } from '../../src/kubernetes/guards/auto-made.ts';
+import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
+import { parseGuard } from '../../src/kubernetes/guards/guard-resource.ts';
+import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
+import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
+import { StatusReconciler } from '../../src/status/status-reconciler.ts';
+import { watchGuards } from '../../src/status/watched-guards.ts';
+import { createLogger } from '../../src/telemetry/logger.ts';
+import { toRecord, type Json } from '../../src/text/json.ts';
+import { FakeEtcd } from '../fakes/etcd.ts';
+import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
+import { webhookObject } from '../fakes/kubernetes-objects.ts';
+import { listStored, readObjects, type StoredObject } from './fixtures.ts';
+
+const GUARDS = listStored('EtcdGuard');
+/** The others select no pod. */
+const GUARDS_WITH_PODS = GUARDS.filter(({ name }) => name === 'etcd');
+
+beforeEach(() => {
+  vi.useFakeTimers();
+});
+afterEach(() => {
+  vi.useRealTimers();
+});
+
+/** Returns an API server with all objects of the release, and sets the clock to the time of the guard's status. */
+function load(release: string, guard: StoredObject): FakeKubernetes {
+  const [reservation] = Object.values(toRecord(toRecord(guard['status'])['disruptedPods']));
+  vi.setSystemTime(Date.parse(String(toRecord(reservation)['time'])) + 5_000);
+  const objects = [...readObjects(release, 'objects.yaml'), ...readObjects(release, 'workload.yaml')];
+  return new FakeKubernetes(webhookObject(), ...objects);
+}
+
+/** Runs the status reconciler while no member responds, so that it can learn nothing again. */
+async function reconcileStatus(api: FakeKubernetes): Promise<void> {
+  const pods = ['etcd-0', 'etcd-1', 'etcd-2'];
+  const etcd = new FakeEtcd(pods);
+  for (const pod of pods) etcd.stop(pod);
+  const reader = new ClusterReader({ api, connect: () => etcd, nowMs: () => Date.now(), onView: () => undefined });
+  const guards = watchGuards(api, {
+    onChanged: (guard, before) => reconciler.onGuardChanged(guard, before),
+    onDeleted: () => undefined,
+    onFailed: () => undefined,
+  });
+  const reconciler = new StatusReconciler({
+    api,
+    reader,
+    guards,
+    readMinorVersion: () => Promise.resolve(34),
+    webhookConfiguration: 'etcd-guard',
+    mayWrite: () => true,
+    mode: 'enforce',
+    roleLabels: false,
+    isInjectionInstalled: false,
+    hooks: [],
+    recordEvent: () => undefined,
+    onObserved: () => undefined,
+    onFailed: () => undefined,
+  });
+  guards.start();
+  reconciler.start();
+  await vi.advanceTimersByTimeAsync(3_000);
+  reconciler.stop();
+  guards.stop();
+  reader.close();
+}
+
+function pickLasting({ disruptedPods, volumes, voters, quorum, quorumSeenTime }: Json): Json {
+  return { disruptedPods, volumes, voters, quorum, quorumSeenTime };
+}
+
+test.each(GUARDS)('the EtcdGuard $name of $release is read whole', ({ object }) => {
+  const { guard, problem } = parseGuard({ ...object, metadata: { ...object.metadata, resourceVersion: '1' } });
+  expect([problem, guard?.ignoredFields]).toEqual([undefined, []]);
+  expect(guard?.spec).toMatchObject(toRecord(object['spec']));
+  expect({
+    ...guard?.status,
+    disruptedPods: guard?.ledger,
+    volumes: parseVolumeRecords(object),
+    trial: parseTrialRecord(object),
+  }).toEqual({ disruptedPods: {}, volumes: {}, trial: null, ...toRecord(object['status']) });
+});
+
+describe.each(GUARDS_WITH_PODS)('the EtcdGuard of $release', ({ release, object }) => {
+  test('keeps all that only it knows when its status is written while etcd is down', async () => {
+    const api = load(release, object);
+    await reconcileStatus(api);
+    const stored = toRecord(object['status']);
+    const { metadata, spec, status } = api.at('EtcdGuard', 'etcd');
+    const written = toRecord(status);
+    expect(written['leader']).toBeUndefined();
+    expect({ metadata, spec }).toMatchObject({ metadata: object.metadata, spec: object['spec'] });
+    // Without a stored time, the last check that counted the voters stands for it.
+    const quorumSeenTime = stored['quorumSeenTime'] ?? stored['lastCheckTime'] ?? written['lastCheckTime'];
+    expect(pickLasting(written)).toEqual(pickLasting({ ...stored, quorumSeenTime }));
+    // Enforcing ends a trial that was still running.
+    const { renewTime: _renewed, ...trial } = toRecord(stored['trial']);
+    expect(toRecord(written['trial'])).toMatchObject(trial);
+  });
+});
+
+describe.each(GUARDS_WITH_PODS.filter(({ object }) => 'labels' in object.metadata))(
+  'the EtcdGuard that auto-protect of $release has made',
+  ({ release, object }) => {
+    test('still follows its StatefulSet, and keeps its marks, its owners and its policy', async () => {
+      const api = load(release, object);
+      const namespace = api.at('Namespace', 'shop');
+      const controller = new AutoProtectController({
+        api,
+        log: createLogger('error', { write: () => undefined }),
+        testConnection: () => Promise.resolve({ kind: 'inconclusive', message: '' }),
+        recordEvent: () => undefined,
+        mayWrite: () => true,
+        readsAllSecrets: false,
+        limit: 100,
+        deletionProtection: true,
+      });
+      onTestFinished(() => controller.stop());
+      await vi.advanceTimersByTimeAsync(5_000);
+
+      const guard = api.at('EtcdGuard', 'etcd');
+      expect(isAutoMade(guard.metadata)).toBe(true);
+      expect(api.at('Namespace', 'shop')).toEqual(namespace);
+      expect(guard.metadata).toMatchObject({ uid: object.metadata.uid, labels: object.metadata['labels'] });
+      expect(guard.metadata.ownerReferences).toEqual(
+        expect.arrayContaining(Object.values(Object(object.metadata['ownerReferences']))),
+      );
+      expect(readDiscovered(guard.metadata)).toMatchObject(readDiscovered(object.metadata));
+      const { handOff: _handOff, ...policy } = toRecord(toRecord(object['spec'])['policy']);
+      const handOff = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
+      expect(guard['spec']).toMatchObject({
+        ...toRecord(object['spec']),
+        policy: { ...policy, handOff, deletionProtection: true },
+      });
+    });
+  },
+);
+
+function readDiscovered(metadata: object): object {
+  return JSON.parse(String(toRecord(toRecord(metadata)['annotations'])['etcd-guard.io/discovered']));
+}
