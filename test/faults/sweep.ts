@@ -26,8 +26,6 @@ export type ControllerScene = [string, readonly string[], ...Step[]];
 const EXCEPTIONS: readonly RegExp[] = [
   // "EtcdGuards that are not in force": AllowUntilSeen allows while no quorum answers, or a permission is missing.
   /never seen: (ask etcd .* all members.*|get secrets is forbidden): allowed$/,
-  // "Data on a deleted PVC": without the permission to read PVCs or their owners, volumes count as outliving their pods.
-  /^pod .* a deleted PVC.*: \w+ (persistentvolumeclaims|statefulsets) is forbidden: allowed$/,
   // "Expected voters": etcd's own quorum is enough if the replicas can't be read, or the member is not healthy.
   /were five: (get statefulsets .*|ask etcd .* at member 1): allowed$/,
   // "StatefulSets": this webhook fails open, and each pod still gets its own review.

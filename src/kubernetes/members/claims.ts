@@ -135,15 +135,13 @@ export async function readClaimStates(
       return [name, { outlivesPod: false, description: `PVC ${name}, ${clause}`, ...outlook }];
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      // The RBAC role of an older release can't read claims. Assume that the claim outlives the pod.
-      if (error.code === 'forbidden') return [name, null];
       return [name, { outlivesPod: null, description: `PVC ${name}, which can't be read` }];
     }
   });
   return new Map(await Promise.all(entries));
 }
 
-/** True if the claim outlives the pod. Unlike in `readClaimStates`, a missing permission gives false. */
+/** True if the claim outlives the pod. A failed read gives false. */
 export async function isClaimKnownToOutlivePod(
   name: string,
   pod: PodSnapshot,

@@ -165,11 +165,11 @@ test('ignores a terminating PVC that holds only a backup', async () => {
   expect(await getVerdict('etcd-2')).toBe('allow KnownDown');
 });
 
-test('assumes that volumes outlive their pods without permission to read PVCs', async () => {
+test('does not take a PVC for surviving without the permission to read it', async () => {
   crash('etcd-2');
   crash('etcd-1');
   api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('forbidden', 'no such right') : null);
-  expect(await getVerdict('etcd-2')).toBe('allow KnownDown');
+  expect(await getVerdict('etcd-2')).toMatch(/^deny /);
 });
 
 test('lists the PVCs without the label that only the pods of a StatefulSet get', async () => {
