@@ -7,8 +7,7 @@ import { PATHS, type ReviewHandler } from '../webhook/admission/review-handler.t
 import type { CommandContext } from '../cli/context.ts';
 import { reportCommandError } from '../cli/command.ts';
 import type { ServeConfig } from '../cli/options.ts';
-import { startServers, type RunningServers } from '../webhook/server/lifecycle.ts';
-import { parseListenAddress } from '../webhook/server/listen.ts';
+import { startServers } from '../webhook/server/lifecycle.ts';
 import { ListenQueue } from '../webhook/server/listen-queue.ts';
 import { createObservabilityServer } from '../webhook/server/observability-server.ts';
 import { WebhookServer } from '../webhook/server/webhook-server.ts';
@@ -100,7 +99,6 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
   });
   const { listen, metricsListen } = config;
   const servers = await startServers({ webhook, metricsServer, listen, metricsListen });
-  await listenForService(servers, config, context);
   const fileWatch = accessControl.watch({ webhook, metricsServer });
   backend.start();
   const stopped = streams.stop.aborted ? null : once(streams.stop, 'abort');
@@ -118,24 +116,6 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
   await backend.close();
   await context.traces.close();
   log.info('stopped');
-}
-
-/**
- * Adds a listener on the address in the environment variable SERVICE_LISTEN, where the Service sends reviews. It is
- * needed if `--listen` names a different port, as it may in manifests written for an earlier version.
- */
-async function listenForService(
-  servers: RunningServers,
-  { listen }: ServeConfig,
-  { environment, log }: ServeContext,
-): Promise<void> {
-  const address = parseListenAddress(environment['SERVICE_LISTEN'] ?? '');
-  if (address === null || address.port === listen.port) return;
-  try {
-    await servers.addListener(address);
-  } catch (error) {
-    log.warn({ err: error }, 'reviews are taken at the address of --listen alone');
-  }
 }
 
 function createWebhookServer(

@@ -1,6 +1,6 @@
 import type { Server } from 'node:http';
 import type { Server as TlsServer } from 'node:https';
-import { createServer, type Server as Listener } from 'node:net';
+import type { Server as Listener } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { trackConnections } from './connections.ts';
 import { type ListenAddress, formatAddress, listenOn } from './listen.ts';
@@ -36,19 +36,10 @@ export async function startServers(setup: ServerSetup) {
     webhook.server.close();
     throw error;
   });
-  const listeners: Listener[] = [webhook.server];
   return {
     /** The bound addresses of the webhook (`https`) and of the metrics server (`http`), as HOST:PORT. */
     https: formatAddress(https),
     http: formatAddress(http),
-    /** Serves reviews on an additional address. Throws a ServerError if it can't be bound. */
-    async addListener(address: ListenAddress): Promise<void> {
-      const listener = createServer({ noDelay: true }, (socket) => {
-        webhook.server.emit('connection', socket);
-      });
-      await listenOn(listener, address);
-      listeners.push(listener);
-    },
     /**
      * Reports not ready at once, keeps serving for `delayMs`, then waits for requests in flight. Connections
      * still open `timeoutMs` after the delay are closed.
@@ -56,7 +47,7 @@ export async function startServers(setup: ServerSetup) {
     async shutdown(delayMs: number, timeoutMs = DRAIN_TIMEOUT_MS): Promise<void> {
       webhook.drain();
       if (delayMs > 0) await sleep(delayMs);
-      await closeWebhook(webhook, listeners, timeoutMs);
+      await closeWebhook(webhook, timeoutMs);
       // The metrics server closes last, so that probes and Prometheus get answers while reviews finish.
       const closed = close(metricsServer);
       // Unlike Node's `closeAllConnections()`, this also closes connections that are still in the TLS handshake.
@@ -66,19 +57,15 @@ export async function startServers(setup: ServerSetup) {
   };
 }
 
-async function closeWebhook(
-  { server, connections }: WebhookServer,
-  listeners: readonly Listener[],
-  timeoutMs: number,
-): Promise<void> {
+async function closeWebhook({ server, connections }: WebhookServer, timeoutMs: number): Promise<void> {
   const forceCloseTimer = setTimeout(() => connections.closeAll(), timeoutMs);
   // Repeated, because a busy connection becomes idle only after its last response is sent.
   const sweep = setInterval(() => {
     server.closeIdleConnections();
     connections.closeUnused(UNUSED_GRACE_MS);
   }, SWEEP_INTERVAL_MS);
-  // A listener finishes closing once all connections that it accepted have ended.
-  await Promise.all(listeners.map(close));
+  // The server finishes closing once all connections that it accepted have ended.
+  await close(server);
   clearTimeout(forceCloseTimer);
   clearInterval(sweep);
 }

@@ -8,7 +8,6 @@ import { createObservabilityServer } from '../../../src/webhook/server/observabi
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import type { WebhookServer } from '../../../src/webhook/server/webhook-server.ts';
 import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
-import { findFreePort } from '../../harness/network/loopback.ts';
 import { until } from '../../harness/processes/until.ts';
 import { createWebhook, RawConnection, send, type Answer } from './client.ts';
 
@@ -92,32 +91,6 @@ describe('startServers', () => {
     });
     expect(webhook.server.listening).toBe(false);
     await taken.running.shutdown(0);
-  });
-});
-
-describe('a second address', () => {
-  test('answers like the first, and waits for open requests at shutdown', async () => {
-    const { handle, entered, open } = gate();
-    const { running, port } = await start(handle);
-    const free = await findFreePort();
-    await running.addListener({ host: '127.0.0.1', port: free });
-    const answering = send({ port: free, body: '{}' });
-    await until('it was asked', () => entered() === 1);
-    const stopped = track(running.shutdown(0));
-    await expect(send({ port: free, body: '{}' })).rejects.toThrow(/ECONNREFUSED/);
-    expect(stopped.done()).toBe(false);
-    open();
-    expect(await answering).toMatchObject({ status: 200 });
-    await stopped.promise;
-    await expect(send({ port, body: '{}' })).rejects.toThrow(/ECONNREFUSED/);
-  });
-
-  test('is named in the error if it is in use', async () => {
-    const { running, port } = await start();
-    await expect(running.addListener({ host: '127.0.0.1', port })).rejects.toThrow(
-      `127.0.0.1:${port} is already in use by another process`,
-    );
-    await running.shutdown(0);
   });
 });
 
