@@ -63,25 +63,19 @@ const MIN_RENEW_INTERVAL_MS = 60_000;
  */
 const RENEWALS_PER_SECOND = 4;
 
-/**
- * Returns the age at which `lastCheckTime` must be renewed, or Infinity if the status was written recently. With an
- * older CRD, the API server prunes `lastCheckTime`. Without the Infinity case, every reconcile would then find the
- * field missing and write the status again.
- */
-export function getStatusMaxAgeMs(objectCount: number, sinceWrittenMs: number): number {
-  const renewMs = Math.max(MIN_RENEW_INTERVAL_MS, (objectCount * 1_000) / RENEWALS_PER_SECOND);
-  return sinceWrittenMs < renewMs ? Infinity : renewMs;
+/** Returns the age at which `lastCheckTime` must be renewed. */
+export function getStatusMaxAgeMs(objectCount: number): number {
+  return Math.max(MIN_RENEW_INTERVAL_MS, (objectCount * 1_000) / RENEWALS_PER_SECOND);
 }
 
 /** Returns the age of `lastCheckTime` that shows an outage. It allows for a failed write or a new Lease holder. */
 export function getMaxSilenceMs(clusterCount: number): number {
-  return 2 * (getStatusMaxAgeMs(clusterCount, Infinity) + getIdleIntervalMs(clusterCount));
+  return 2 * (getStatusMaxAgeMs(clusterCount) + getIdleIntervalMs(clusterCount));
 }
 
 /**
  * True if `lastCheckTime` needs renewing. A time far in the future, written by a wrong clock, is also renewed.
  */
 export function needsStatusRefresh(lastCheckTime: string | undefined, nowMs: number, maxAgeMs: number): boolean {
-  if (lastCheckTime === undefined) return maxAgeMs < Infinity;
-  return Math.abs(nowMs - Date.parse(lastCheckTime)) > maxAgeMs;
+  return lastCheckTime === undefined || Math.abs(nowMs - Date.parse(lastCheckTime)) > maxAgeMs;
 }

@@ -392,7 +392,7 @@ export class StatusReconciler {
       trial,
       volumes,
       ignoreMessages: sinceWrittenMs < MESSAGE_UPDATE_INTERVAL_MS,
-      maxStatusAgeMs: getStatusMaxAgeMs(this.#states.size, sinceWrittenMs),
+      maxStatusAgeMs: getStatusMaxAgeMs(this.#states.size),
     });
     if (next === null || !mayWrite()) return;
     const options = { subresource: 'status', timeoutMs: API_TIMEOUT_MS } as const;

@@ -71,12 +71,9 @@ export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
   return { object: { ...object, status }, hasChanges: !unchanged };
 }
 
-/**
- * True if the record of the trial starts, resumes or ends. An older CRD drops the record, which then starts anew in each
- * reconcile. So it causes no write while the last one is recent, which is when the maximum age is infinite.
- */
-function isTrialDue({ object, trial = null, maxStatusAgeMs }: StatusUpdate): boolean {
-  if (trial === null || maxStatusAgeMs === Infinity) return false;
+/** True if the record of the trial starts, resumes or ends. */
+function isTrialDue({ object, trial = null }: StatusUpdate): boolean {
+  if (trial === null) return false;
   return !isDeepStrictEqual({ ...parseTrialRecord(object), renewTime: null }, { ...trial, renewTime: null });
 }
 
@@ -86,15 +83,12 @@ function toComparableClaims(records: VolumeRecords): unknown {
 }
 
 /** Returns the part of a status whose changes cause a write. */
-function toComparable({ conditions = [], ...rest }: GuardStatus, update: StatusUpdate): unknown {
-  const { ignoreMessages, storedStatus } = update;
-  // An older CRD drops `mode`, so its absence must not cause a write. The next write adds it where it can be stored.
-  const mode = storedStatus.mode === undefined ? null : rest.mode;
+function toComparable({ conditions = [], ...rest }: GuardStatus, { ignoreMessages }: StatusUpdate): unknown {
   const comparedConditions = conditions.map((condition) =>
     ignoreMessages ? { ...condition, message: '' } : condition,
   );
   // `quorumSeenTime` can be ignored: when a quorum is first seen, other fields change too.
-  return { ...rest, mode, conditions: comparedConditions, lastCheckTime: null, quorumSeenTime: null };
+  return { ...rest, conditions: comparedConditions, lastCheckTime: null, quorumSeenTime: null };
 }
 
 /** Returns the status fields that this version does not know. Replicas of a newer version may rely on them. */

@@ -9,7 +9,6 @@ import {
   type ListOptions,
   type Resource,
   type WatchEvents,
-  type WriteOptions,
 } from '../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../../src/kubernetes/guards/guard-resource.ts';
@@ -36,7 +35,7 @@ import {
 } from '../fakes/kubernetes-objects.ts';
 import { randomNumbers } from '../fakes/random-numbers.ts';
 import type { ReconcileHook } from '../../src/status/reconcile-hook.ts';
-import { MODES, type Mode } from '../../src/webhook/admission/mode.ts';
+import type { Mode } from '../../src/webhook/admission/mode.ts';
 import { testLong } from '../harness/runner/once.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
@@ -225,15 +224,6 @@ function countReconciles(): number {
   return etcd.calls.filter((call) => call === 'ask').length;
 }
 
-/** As with the CRD of an earlier version, which drops what it does not know. */
-class Pruning extends FakeKubernetes {
-  override replace<T extends KubernetesObject>(resource: Resource<T>, object: T, options: WriteOptions) {
-    const status: Readonly<Record<string, unknown>> = { ...Object(object['status']) };
-    const { lastCheckTime: _, mode: _mode, ...known } = status;
-    return super.replace(resource, { ...object, status: known }, options);
-  }
-}
-
 /** Lists of namespaces never come. */
 class WithoutNamespaces extends FakeKubernetes {
   override watch<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions<T>, events: WatchEvents<T>) {
@@ -363,18 +353,6 @@ describe('the status of an EtcdGuard', () => {
     await advance(600_000);
     expect(looked.length - before).toBeLessThanOrEqual(23);
   });
-
-  test.each(MODES)(
-    'is not rewritten at every reconcile when the CRD prunes lastCheckTime and mode (%s)',
-    async (mode) => {
-      api = new Pruning(...INSTALLATION, guardObject(), ...PODS.map((pod) => podObject(pod)));
-      await start({ mode });
-      const before = api.calls.length;
-      await advance(600_000);
-      const replaced = api.calls.slice(before).filter(({ verb }) => verb === 'replace');
-      expect(replaced.length).toBeLessThanOrEqual(10);
-    },
-  );
 
   test('has a lastCheckTime in the future corrected', async () => {
     api.put(guardObject({ status: { lastCheckTime: '2040-01-01T00:00:00Z' } }));

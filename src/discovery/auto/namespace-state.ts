@@ -32,7 +32,7 @@ export interface NamespaceState {
   readonly name: string;
   readonly namespace: Stored<Namespace>;
   readonly statefulSets: readonly Stored<StatefulSet>[];
-  /** The namespace's Services; null if they were not needed, or could not be listed. */
+  /** The namespace's Services; null if they were not needed, or are too many to list. */
   readonly services: readonly Stored<Service>[] | null;
   readonly etcds: readonly FoundEtcd[];
   readonly pods: readonly Stored<Pod>[];
@@ -90,11 +90,11 @@ function getNames(items: readonly { readonly object: KubernetesObject }[]): Read
   return new Set(items.map(({ object }) => object.metadata.name));
 }
 
-/** Returns null if the list is forbidden or too large, so that the namespace's StatefulSets are still reconciled. */
+/** Returns null if the list is too large, so that the namespace's StatefulSets are still reconciled. */
 function listServices(api: ApiReader, namespace: string) {
   return api
     .list(servicesIn(namespace), { transform: stripService, sizeLimit: LIST_SIZE_LIMIT }, LIST_TIMEOUT_MS)
-    .catch(onApiError(null, 'forbidden', 'too-large'));
+    .catch(onApiError(null, 'too-large'));
 }
 
 async function listPods(api: ApiReader, namespace: string): Promise<Pick<NamespaceState, 'pods' | 'podsError'>> {

@@ -46,14 +46,12 @@ function addToTally(tally: TrialTally | undefined, entry: TrialEntry): TrialTall
   return { ...total, operations };
 }
 
-/** False if there is no `operations` at all: an older CRD drops that field, so each retry would cause a write. */
-function lacksCaller({ operations }: TrialTally, { operation, caller }: TrialEntry): boolean {
-  if (operations === undefined) return false;
+function lacksCaller({ operations = [] }: TrialTally, { operation, caller }: TrialEntry): boolean {
   const { callers = [], hasMoreCallers = false } = operations.find((part) => part.operation === operation) ?? {};
   return !hasMoreCallers && !callers.includes(caller);
 }
 
-/** Never reads `operations`, so that the total is the same with an older CRD. */
+/** A retry is recognized whatever its operation. */
 function addToTotal(tally: TrialTally | undefined, { kind, uid, name, caller, atMs }: TrialEntry): TrialTally {
   const { windowMs, resolutionMs } = kind === 'StatefulSet' ? STATEFUL_SET_RETRIES : RETRIES;
   const time = new Date(atMs).toISOString();

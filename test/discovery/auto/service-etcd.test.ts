@@ -28,13 +28,15 @@ const SELECTOR = {
 let api: FakeKubernetes;
 let controller: AutoProtectController;
 let events: NewEvent[];
+let warnings: string[];
 let testConnection: ConnectionTest;
 
 function start(limit = 100): void {
   controller?.stop();
+  warnings = [];
   controller = new AutoProtectController({
     api,
-    log: createLogger('error', { write: () => undefined }),
+    log: createLogger('warn', { write: (line) => void warnings.push(line) }),
     testConnection: (...target) => testConnection(...target),
     recordEvent: (event) => void events.push(event),
     mayWrite: () => true,
@@ -256,12 +258,20 @@ describe("an operator's etcd", () => {
     expect([findGuard(), new Set(listReasons())]).toEqual([null, new Set(['NoStatefulSet'])]);
   });
 
-  test('is reported, and StatefulSets are still protected, without permission to list Services', async () => {
-    api.fault = ({ plural }) => (plural === 'services' ? new ApiError('forbidden', 'no') : null);
+  test('is reported, and StatefulSets are still protected, if the list of Services is too large', async () => {
+    api.fault = ({ plural }) => (plural === 'services' ? new ApiError('too-large', 'no') : null);
     putMembers({}, ['kv-a']);
     putStatefulSet('etcd');
     await advanceSeconds();
     expect(listReasons()).toEqual(['Pending', 'NoStatefulSet']);
+  });
+
+  test('is not blamed for a missing permission to list Services, which the log names', async () => {
+    api.fault = ({ plural }) => (plural === 'services' ? new ApiError('forbidden', 'may not list services') : null);
+    putMembers({}, ['kv-a']);
+    putStatefulSet('etcd');
+    await advanceSeconds();
+    expect([listReasons(), warnings]).toEqual([[], [expect.stringContaining('may not list services')]]);
   });
 });
 

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { buildTrialReport } from '../../../src/cli/status/trial.ts';
-import { getRawStatus } from '../../../src/kubernetes/guards/guard-resource.ts';
 import { TRIAL_LIMITS } from '../../../src/kubernetes/guards/trial-record.ts';
 import type { Mode } from '../../../src/webhook/admission/mode.ts';
 import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
@@ -60,22 +59,6 @@ test('the record lasts through idle time and restarts, without a gap', async () 
   await restartIn('audit');
   await advance(600_000);
   expect([readTrial(guarded), readState()]).toEqual([{ ...before, renewTime: expect.any(String) }, 'Recording']);
-});
-
-test('with an older CRD, the status is written once a minute at most, and entries wait for the new CRD', async () => {
-  const { api } = guarded;
-  const replace = api.replace.bind(api);
-  api.replace = (resource, object, options) => {
-    const { trial: _dropped, ...status } = getRawStatus(object);
-    return replace(resource, { ...object, status }, options);
-  };
-  await deleteLeader(await restartIn('audit'));
-  await advance(590_000);
-  expect(api.calls.filter(({ verb }) => verb === 'replace').length).toBeLessThanOrEqual(10);
-  expect(readState()).toBe('NotRecorded');
-  api.replace = replace;
-  await advance(130_000);
-  expect(readTrial(guarded)?.wouldDeny).toMatchObject([{ count: 1 }]);
 });
 
 describe('a switch', () => {

@@ -46,8 +46,6 @@ export class LockStatusReconciler {
   readonly #locks: Informer<ParsedLock>;
   readonly #counter: MatchCounter;
   readonly #queue: WorkQueue;
-  /** When this reconciler last wrote each lock's status, on the monotonic clock. */
-  readonly #lastWriteTimes = new Map<string, number>();
   /** Namespaces are watched for their labels, which decide where locks are enforced. */
   readonly #namespaces: Informer<NamespaceLabels>;
   #configurationWatch: { stop(): void } | null = null;
@@ -65,14 +63,10 @@ export class LockStatusReconciler {
           const isSame = before?.uid === current.uid && before.generation === current.generation;
           if (!isSame || before.terminating !== current.terminating) this.#enqueue([current]);
         },
-        onDeleted: (deleted) => {
-          this.#lastWriteTimes.delete(toObjectKey(deleted));
-          this.#queue.forget(toObjectKey(deleted));
-        },
+        onDeleted: (deleted) => this.#queue.forget(toObjectKey(deleted)),
         onFailed: (error) => {
-          // Expected while locks are disabled: the CRD may be absent, and RBAC from earlier versions
-          // omits locks.
-          if (!isEnabled && (error.code === 'not-found' || error.code === 'forbidden')) return;
+          // While locks are disabled, the CRD may be absent.
+          if (!isEnabled && error.code === 'not-found') return;
           this.#warnings.warn('ExclusiveLocks', "can't follow the ExclusiveLocks", error);
         },
       },
@@ -109,7 +103,6 @@ export class LockStatusReconciler {
     this.#namespaces.stop();
     this.#configurationWatch?.stop();
     this.#queue.clear();
-    this.#lastWriteTimes.clear();
   }
 
   #enqueue(parsedLocks: readonly ParsedLock[]): void {
@@ -132,15 +125,13 @@ export class LockStatusReconciler {
       if (object === null) return REFRESH_MS;
       const parsedLock = parseLock(object);
       const findings = await this.#gatherFindings(parsedLock);
-      const sinceWrittenMs = performance.now() - (this.#lastWriteTimes.get(key) ?? -Infinity);
-      const maxAgeMs = getStatusMaxAgeMs(this.#locks.count, sinceWrittenMs);
+      const maxAgeMs = getStatusMaxAgeMs(this.#locks.count);
       const next = buildStatusUpdate(object, parsedLock, buildLockStatus(findings, mode), maxAgeMs);
       if (next !== null && mayWrite()) {
         await api.replace(getLockResource(namespace), next, {
           subresource: 'status',
           timeoutMs: API_TIMEOUT_MS,
         });
-        this.#lastWriteTimes.set(key, performance.now());
       }
       return Math.min(REFRESH_MS, getMsUntilExpiry(parsedLock));
     } catch (error) {

@@ -254,3 +254,27 @@ describe('the reconciler of lock statuses', () => {
     expect(failed).toEqual(['default/second: away']);
   });
 });
+
+test.each([
+  ['not-found', []],
+  ['forbidden', [expect.stringContaining("can't follow the ExclusiveLocks")]],
+] as const)('while locks are disabled, only a missing CRD is no reason for a warning: %s', (code, expected) => {
+  const api = new FakeKubernetes();
+  api.watch = (_resource, _options, events) => {
+    events.onFailed(new ApiError(code, 'no'));
+    return { stop: () => undefined };
+  };
+  const warnings: string[] = [];
+  const reconciler = new LockStatusReconciler({
+    api,
+    discovery,
+    configurationRef: CONFIGURATION,
+    isEnabled: false,
+    mode: 'enforce',
+    mayWrite: () => true,
+    log: createLogger('warn', { write: (line) => void warnings.push(line) }),
+  });
+  reconciler.start();
+  reconciler.stop();
+  expect(warnings).toEqual(expected);
+});
