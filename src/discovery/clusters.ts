@@ -166,8 +166,7 @@ export function excludeHelperPods(
 ): readonly LabelRequirement[] {
   const hasPodName = (labels: Labels) => POD_NAME_LABEL in labels;
   const hasHelperPod = overlappingLabels.some((labels) => !hasPodName(labels) && !(NOT_A_JOB.key in labels));
-  // The label is required only where it is needed. Pod templates lack it, so after a rollback to a version before 0.5,
-  // reviews of StatefulSets don't find a guard that requires it.
+  // The label is required only where it is needed, because pod templates lack it.
   return hasHelperPod && memberLabels.every(hasPodName) ? [NOT_A_JOB, IN_A_STATEFUL_SET] : [NOT_A_JOB];
 }
 

@@ -4,7 +4,7 @@ import type { RepairKubernetes, Runtime } from './ports.ts';
 
 /**
  * On the StatefulSet: the run that holds the lock, and a counter that increases while that run is alive. `replace` uses
- * this name too, so that the restore of earlier releases respects its lock.
+ * this name too, so that the two commands exclude each other.
  */
 export const LOCK_ANNOTATION = 'etcd-guard.io/restore-lock';
 

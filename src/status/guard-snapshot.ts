@@ -98,8 +98,8 @@ export function getStoredWorkloadConditions({ storedStatus }: ResolvedGuard): Wo
 }
 
 /**
- * Returns when a quorum of the cluster was first seen, or null if none ever was. Earlier versions of etcd-guard did not
- * store that time, so a stored number of voters also shows that a quorum was seen.
+ * Returns when a quorum of the cluster was first seen, or null if none ever was. A status may lack that time,
+ * so a stored number of voters also shows that a quorum was seen.
  */
 function getQuorumSeenTime({ guard, storedStatus }: ResolvedGuard, hasQuorumNow: boolean, now: string): string | null {
   const { quorumSeenTime, voters, lastCheckTime = now } = storedStatus;

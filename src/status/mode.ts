@@ -49,8 +49,8 @@ export function toAuditCondition<T extends ConditionState>(condition: T): T {
 }
 
 /**
- * Returns the mode of the etcd-guard that wrote a status, or null if none has written it yet. The condition Auditing
- * is more reliable than `status.mode`: an older CRD drops that field, and an older etcd-guard leaves it unchanged.
+ * Returns the mode of the etcd-guard that wrote a status, or null if none has written it yet. It reads the condition
+ * Auditing, because a stored status may lack `mode`, or have a stale one.
  */
 export function getRecordedMode({
   conditions,

@@ -244,7 +244,7 @@ test("doubts an archive whose WAL can't be replayed", async () => {
   expect(result).toMatchObject(outcome(1, "last-night.tar can't be compared: its WAL"));
 });
 
-test('goes on with the file that 0.3.1 has saved, and never with a source that was emptied since', async () => {
+test('goes on with the saved file if the record names no snapshot, and never with a source that was emptied since', async () => {
   const simulated = leaveUnfinished('swap', 0);
   simulated.annotations = { 'etcd-guard.io/restore': 'swap 1 kv-0' };
   simulated.write(simulated.getPod('kv-0'), { ...OLD, writes: [] });
@@ -253,7 +253,7 @@ test('goes on with the file that 0.3.1 has saved, and never with a source that w
   expect(await runCommand(simulated, FROM_MEMBER)).toMatchObject(outcome(0, "the source's 3 keys"));
 });
 
-/** Returns what version 0.3.1 leaves after it has swapped that many volumes. */
+/** Returns an unfinished restore that has only the phase annotation, and has swapped that many volumes. */
 function leaveUnfinished(phase: string, swapped: number): SimulatedMembers {
   const simulated = new SimulatedMembers();
   simulated.annotations = { 'etcd-guard.io/restore': `${phase} 1 ${FROM_FILE.source}` };
@@ -273,7 +273,7 @@ test.each([
   ['swap', 2],
   ['swap', 3],
   ['check', 3],
-])('finishes or undoes what 0.3.1 has left in the phase %s, with %i volumes swapped', async (phase, swapped) => {
+])('finishes or undoes a restore without a record in the phase %s, with %i volumes swapped', async (phase, swapped) => {
   const [finished, undone] = [leaveUnfinished(phase, swapped), leaveUnfinished(phase, swapped)];
   expect(await runCommand(finished, FROM_FILE, { force: false })).toMatchObject(outcome(0, 'Restored'));
   expect(await runCommand(undone, UNDO, { force: false })).toMatchObject(outcome(0, 'Undone'));

@@ -67,7 +67,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   ],
   Invalid: [
     'deletions of its pods are denied',
-    'The spec is invalid, for example handOff: [Eviction] or a selector that no pod can match. etcd-guard normally rejects such a spec. This spec was stored while etcd-guard was down, or under an earlier version.',
+    'The spec is invalid, for example handOff: [Eviction] or a selector that no pod can match. etcd-guard normally rejects such a spec. This spec was stored without that check, for example while etcd-guard was down.',
     'Correct the field that the message names.',
     'To list a user in handOff whose name resembles Evictions or Controllers, use one of their groups: group:NAME.',
   ],

@@ -45,7 +45,7 @@ const STALE_AFTER_MS = 600_000;
 
 /**
  * Returns a warning if the EtcdGuard's `lastCheckTime` is old. Returns an empty list if the time is recent or
- * missing. Older versions of etcd-guard don't write the field.
+ * missing.
  */
 export function describeStaleStatus(object: StoredObject, nowMs: number): readonly string[] {
   const { lastCheckTime } = parseGuardStatus(object);

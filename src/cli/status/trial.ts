@@ -22,7 +22,7 @@ const NOTE =
   "A deleted etcd cluster is not in this report, because its record is deleted with its EtcdGuard. Also missing are the admission policies' warnings, locks, and requests while etcd-guard was down. If the API server can't reach the webhook, nothing is recorded and this report shows no interruption. So test the webhook with a dry run before you enforce (docs/install/audit-mode.md#switch-to-enforcing).";
 
 const NOT_RECORDED =
-  'There is no record of this trial, so it is unknown what enforcing would have done. Recording needs etcd-guard and its CRD in version 0.6.0 or newer, and a namespace for which the webhook is called.';
+  'There is no record of this trial, so it is unknown what enforcing would have done. Recording needs a running etcd-guard with its current CRD, and a namespace for which the webhook is called.';
 
 interface ReportContext {
   readonly isAuditMode: boolean;
@@ -97,7 +97,7 @@ const LEGEND: readonly { readonly appliesTo: (row: Row) => boolean; readonly tex
   },
   {
     appliesTo: ({ operation }) => operation === UNKNOWN_OPERATION,
-    text: 'An unknown request was recorded by version 0.6.0 or with its CRD, so callers may be missing from its row.',
+    text: 'An unknown request was recorded without its operation, and callers may be missing from its row.',
   },
   {
     appliesTo: ({ count }) => count === 0,

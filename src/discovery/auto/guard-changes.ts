@@ -49,7 +49,7 @@ export async function discoverChanges(
   return mayNeedNewConnection ? { ...changes, ...(await findNewConnection(etcd, stored, sources)) } : changes;
 }
 
-/** Returns the selector that the guard should have. This also replaces the selectors of earlier versions. */
+/** Returns the selector that the guard should have. It also replaces a stored selector that is not exact. */
 function chooseSelector(etcd: FoundEtcd, guard: EtcdGuard): LabelSelector {
   const current = guard.spec.selector;
   // A recreated StatefulSet has no pods until it adopts the orphaned ones, which the current selector protects.

@@ -93,11 +93,10 @@ export function buildUpdatePatch(
   const changes = Object.entries(discovered).filter(
     ([key, value]) => isDeepStrictEqual(live[key], lastWritten[key]) && !isDeepStrictEqual(live[key], value),
   );
-  if (predatesHandOff(guard, lastWritten)) changes.push(['handOff', AUTOMATED_CALLERS]);
+  if (lacksHandOff(guard, lastWritten)) changes.push(['handOff', AUTOMATED_CALLERS]);
   const { owners, isAdopted } = planOwners(guard, etcd, lastWritten);
   const protection = chooseProtection(policy, lastWritten, deletionProtection, isAdopted);
-  // After a rollback of etcd-guard, the older CRD prunes `policy.shutdown`, so restore the field if it is missing. A
-  // user who wants shutdowns denied sets it to Deny, and that value is kept.
+  // A stored guard may lack `policy.shutdown`. A user who wants shutdowns denied sets it to Deny, and that value is kept.
   const shutdown = policy['shutdown'] === undefined ? { shutdown: FIXED_POLICY.shutdown } : {};
   const policyChanges = { ...shutdown, ...protection };
   if (changes.length + Object.keys(policyChanges).length === 0 && hasOwners(guard, owners)) return null;
@@ -138,8 +137,8 @@ function planOwners(guard: KubernetesObject, etcd: FoundEtcd | null, lastWritten
 }
 
 /**
- * Returns the patch for `policy.deletionProtection`. A missing field is no edit, since a rollback prunes it. `false` is
- * one, and holds until the guard is adopted.
+ * Returns the patch for `policy.deletionProtection`. A missing field is no edit, since a stored guard may lack it.
+ * `false` is one, and holds until the guard is adopted.
  */
 function chooseProtection(policy: Json, lastWritten: Json, isWanted: boolean, isAdopted: boolean) {
   const live = policy['deletionProtection'];
@@ -147,12 +146,12 @@ function chooseProtection(policy: Json, lastWritten: Json, isWanted: boolean, is
   return live === true && lastWritten['deletionProtection'] === true ? { deletionProtection: null } : {};
 }
 
-/** True if an earlier version made the guard without `policy.handOff`, and nobody has edited its spec since. */
-function predatesHandOff(guard: KubernetesObject, lastWritten: Json): boolean {
+/** True if auto-protect stored the guard without `policy.handOff`, and nobody has edited its spec since. */
+function lacksHandOff(guard: KubernetesObject, lastWritten: Json): boolean {
   const live = guardSpec.safeParse(guard.spec).data;
   if (live === undefined || lastWritten['handOff'] !== undefined) return false;
   const { policy, ...spec } = buildSpec(lastWritten);
-  // Earlier versions could write either value of `policy.leader`, so neither value counts as an edit.
+  // Such a guard may have been stored with either value of `policy.leader`, so neither counts as an edit.
   const { leader, shutdown = FIXED_POLICY.shutdown } = live.policy;
   // A guard that was suspended and then resumed has `suspend: false`, which does not count as an edit.
   const suspend = live.suspend === false ? false : undefined;

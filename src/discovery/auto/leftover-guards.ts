@@ -8,7 +8,7 @@ import { listWantedOwners } from './guard-owners.ts';
 import { toGuardReference, type GuardWriter } from './guard-writer.ts';
 import { isTerminating, listLiveEtcds, selectsPod, type NamespaceState, type StoredGuard } from './namespace-state.ts';
 
-/** Selects no pod. Unlike a rule of precedence, it also holds for earlier versions of etcd-guard after a rollback. */
+/** Selects no pod, so that no reader of the guard needs a rule of precedence. */
 const NO_PODS = { matchLabels: { 'etcd-guard.io/yielded': 'true' } };
 
 /** Returns the auto-made guards whose StatefulSet or Service is gone or going. Their claims may keep them for long. */

@@ -95,8 +95,7 @@ const MAX_ADDRESSES = 1000;
 const members = z.strictObject({
   port: z.int().min(1).max(65_535).optional(),
   voters: voters.optional(),
-  // No default: the API server would add the field to every guard, and older etcd-guard versions would report the field
-  // as ignored.
+  // No default: the API server would add the field to every stored guard.
   runOn: z.enum(['Pods', 'Nodes']).optional(),
   tls: tls.optional(),
   auth: auth.optional(),
@@ -147,8 +146,7 @@ const inject = z.strictObject({
 export const guardSpec = z.strictObject({
   // An empty selector is rejected, because it would also protect pods that are not etcd.
   selector: nonEmptySelector.superRefine(requireSatisfiable('pod')),
-  // No default: the API server would add the field to every guard, and older etcd-guard versions would report the field
-  // as ignored.
+  // No default: the API server would add the field to every stored guard.
   suspend: z.boolean().optional(),
   members: members.prefault({}),
   policy: policy.prefault({}),

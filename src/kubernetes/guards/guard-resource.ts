@@ -44,7 +44,7 @@ export interface EtcdGuard {
   readonly spec: GuardSpec;
   readonly ledger: Ledger;
   /**
-   * True if a quorum has ever been seen. Earlier versions wrote no `quorumSeenTime`, so `status.voters` also counts.
+   * True if a quorum has ever been seen. A status may lack `quorumSeenTime`, so `status.voters` also counts.
    */
   readonly hasSeenQuorum: boolean;
   /** The stored status, without fields that another version wrote in a different format. */

@@ -109,8 +109,7 @@ const exemptEntry = caller.refine(
 export const policy = z.strictObject({
   leader: z.enum(['Deny', 'HandOff']).default('Deny'),
   handOff: z.array(handOffEntry).max(64).default(['Evictions', 'Controllers']),
-  // No default: the API server would add the field to every guard, and older versions of etcd-guard would report the
-  // field as ignored.
+  // No default: the API server would add the field to every stored guard.
   exempt: z.array(exemptEntry).max(64).optional(),
   quorum: z.enum(['Enforce', 'Warn']).default('Enforce'),
   unknown: z.enum(['Deny', 'Allow', 'AllowUntilSeen']).default('Deny'),

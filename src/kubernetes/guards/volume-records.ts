@@ -25,10 +25,7 @@ const guardWithVolumes = z.object({
   status: z.object({ volumes: z.record(z.string(), z.unknown()) }),
 });
 
-/**
- * Parses `status.volumes`, even of an invalid EtcdGuard. Skips malformed entries. Earlier versions of etcd-guard did
- * not write the field.
- */
+/** Parses `status.volumes`, even of an invalid EtcdGuard. Skips malformed entries. A status may lack the field. */
 export function parseVolumeRecords(guard: unknown): VolumeRecords {
   const entries = Object.entries(guardWithVolumes.safeParse(guard).data?.status.volumes ?? {});
   return Object.fromEntries(

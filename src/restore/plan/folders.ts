@@ -82,7 +82,7 @@ export function getSourceMark({ parts: [data] }: Layout, id: string): string {
 /** True if the member would start on the snapshot that the record names. */
 export function isPlaced(folders: Folders, record: RestoreRecord): boolean {
   const { parts, paths } = folders;
-  // Version 0.3.1 left no marker, so the phase decides.
+  // A restore whose record names no snapshot has left no marker, so the phase decides.
   const isMarked =
     record.taken === undefined ? record.phase === 'check' : paths.has(getSourcePaths(folders, record).placed);
   const isSwapped = (part: string): boolean =>

@@ -4,7 +4,7 @@ import type { Annotations } from '../../repair/objects.ts';
 import { ExpectedError } from '../../text/error.ts';
 import { parseJson } from '../../text/json.ts';
 
-/** On the StatefulSet: the JSON state that a later run needs to resume. Version 0.3.1 did not write it. */
+/** On the StatefulSet: the JSON state that a later run needs to resume. An unfinished restore may lack it. */
 const PROGRESS_ANNOTATION = 'etcd-guard.io/restore-progress';
 /** On a stopped pod: its real image. */
 export const IMAGE_ANNOTATION = 'etcd-guard.io/restore-image';
@@ -52,7 +52,7 @@ const progressSchema = z.object({
   /** The source's revision and commit index before the stop. Set only if the source is copied after the stop. */
   seen: takenSchema.pick({ revision: true, commit: true }).optional(),
   taken: takenSchema.optional(),
-  /** The expected state. The field keeps this name, because released versions store it in the annotation. */
+  /** The expected state. A record may lack it. The name is part of the stored format. */
   proof: expectedStateSchema.optional(),
   newClusterId: z.string().optional(),
   /** True once the old data has been moved aside on all volumes. */

@@ -28,7 +28,7 @@ export async function readAgain(
   return { ...settled, proof: expected ?? failWithoutSandbox() };
 }
 
-/** Version 0.3.1 did not record its snapshot in the annotation, but saved it on the user's machine. */
+/** A record may lack its snapshot although the file was saved on the user's machine. */
 export async function findUnrecordedSource(
   session: Session,
   { source, id, needsComparison }: RestoreRecord,

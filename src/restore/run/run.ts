@@ -62,7 +62,7 @@ function describeFailure(error: unknown, request: Request, record: RestoreRecord
   return { exitCode: 3, failure: { cause, state: `UNFINISHED: ${states[record.phase]}` } };
 }
 
-/** Releases before 0.4.1 recorded only the checksum of a file. */
+/** A record may have only the checksum of a file, and not its path. */
 function describeSource({ source, sourcePath }: RestoreRecord): string {
   const path = sourcePath === undefined ? undefined : toSingleLine(sourcePath);
   return getSourcePod(source) ?? path ?? `the file with the checksum ${source}`;

@@ -75,7 +75,7 @@ const FAULTS: Readonly<Record<Verdict, string | null>> = {
 };
 
 /**
- * Repeats the test restore, because version 0.3.1 recorded no expected state. That version marked the members as
+ * Repeats the test restore, for a record that lacks the expected state. Such a restore has marked the members as
  * compacted up to the bumped revision, so their compacted revision is the one to bump to.
  */
 async function rebuildExpectedState(

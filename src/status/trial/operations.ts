@@ -1,7 +1,7 @@
 import { TRIAL_LIMITS, type OperationTally, type TrialTally } from '../../kubernetes/guards/trial-record.ts';
 
-// `operations` divides a tally's count, and names its callers. Version 0.6.0 keeps that field, but adds only to the
-// total and to the last request. Its CRD drops the field. Whatever the field lacks is therefore of an unknown operation.
+// `operations` divides a tally's count, and names its callers. A stored tally may lack that field, or have a total and a
+// last request that the field does not account for. Whatever the field lacks is of an unknown operation.
 
 export const UNKNOWN_OPERATION = 'Unknown';
 

@@ -22,7 +22,7 @@ export interface TrialContext extends Pick<Continuity, 'maxSilenceMs'> {
 
 /**
  * True if requests may have gone unrecorded since `renewTime`. A Lease holder that records writes the same time to
- * `renewTime` and `lastCheckTime`. An older version keeps the record as an unknown field, and renews only the latter.
+ * `renewTime` and `lastCheckTime`. If they differ, the status was written without recording.
  */
 export function isInterrupted({ renewTime }: TrialRecord, { nowMs, lastCheckTime, maxSilenceMs }: Continuity): boolean {
   return renewTime !== lastCheckTime || nowMs - Date.parse(renewTime) > maxSilenceMs;
@@ -41,7 +41,7 @@ export function advanceTrial(
   }
   if (!context.receivesReviews) return stored;
   if (stored === null || !isOwnTrial(stored, context.replicaStartedAtMs)) return { startTime: now, renewTime: now };
-  // The Lease can return to an old replica during a switch to enforcing. A new record would then erase the whole trial.
+  // The Lease can return to an auditing replica during a switch to enforcing. A new record would then erase the whole trial.
   return renew(stored, now, continuity);
 }
 

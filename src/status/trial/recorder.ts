@@ -40,7 +40,7 @@ const MAX_BACKLOG = 256;
 
 /**
  * Adds this replica's incidents to `status.trial`, in the background and by compare-and-swap. It never starts a record:
- * entries wait until the Lease holder has. With an older CRD there is never a record, and so no write.
+ * entries wait until the Lease holder has.
  */
 export class TrialRecorder {
   readonly #context: RecorderContext;

@@ -52,7 +52,7 @@ export function buildBusyResponse(
   const reason = 'Busy';
   const noun = operation === 'delete' ? 'deletion' : 'eviction';
   const cause = `etcd-guard is busy, and had no time to review this ${noun}.`;
-  // Released commands would take any other answer to a dry run for a verdict.
+  // Our commands would take any other answer to a dry run for a verdict.
   if (dryRun) return errored(reviewId, `${cause} Next: repeat the dry run later, or for fewer objects at once.`);
   if (mode === 'audit') {
     const warning = `etcd-guard (audit mode) is busy, and did not review this ${noun}.`;

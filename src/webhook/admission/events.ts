@@ -86,7 +86,7 @@ const ALLOW_EVENT_REASONS: Readonly<Record<DenialReason, EventReason | null>> = 
   QuorumAtRisk: 'QuorumAtRiskAllowed',
 };
 
-/** An Event's `action` for each decision, which is a released value, and the word in its message. */
+/** An Event's `action` for each decision, which is a public value, and the word in its message. */
 export const OUTCOMES = {
   allow: { action: 'Allowed', word: 'allowed' },
   deny: { action: 'Refused', word: 'denied' },

@@ -188,7 +188,7 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
    */
   async #recordFirstQuorum({ recordQuorum }: GuardedCluster, view: ClusterView): Promise<boolean> {
     if (recordQuorum === undefined || this.#kind.dryRun || !hasQuorum(view)) return false;
-    // Write only once: with an older CRD the API server drops the field, so the review would write and reread forever.
+    // Write only once: if the next read lacks the field, the review would otherwise write and reread forever.
     if (this.#hasRecordedQuorum) return false;
     const outcome = await withDeadline(this.#deadline, recordQuorum(), 'it was not written').catch(() => null);
     this.#hasRecordedQuorum = outcome === 'recorded';

@@ -49,7 +49,7 @@ test.each([
   ['an eviction', [part('Eviction', 2, ['alice'])], ['A drain retries']],
   ['a deletion', [part('Deletion', 2, ['alice'])], ['The StatefulSet controller retries']],
   ['an update', [part('Update', 2, ['alice'])], ['usually fails']],
-  ['a record of 0.6.0', undefined, ['version 0.6.0']],
+  ['a record without operations', undefined, ['without its operation']],
   ['a row without a count', [part('Update', 2, ['alice']), part('Deletion', 0, ['bob'])], ['fails', 'COUNT is 0']],
 ])('the legend explains %s, and nothing else', (_, operations, texts) => {
   expect(formatDenial({ operations }).legend).toEqual(texts.map((text) => expect.stringContaining(text)));
@@ -61,7 +61,7 @@ test.each([
   ['has no parts', undefined, [['unknown', '2', LAST, 'pod/etcd-0', 'alice']]],
   ['has parts that exceed it', [part('Eviction', 3, ['bob'])], [['unknown', '2', LAST, 'pod/etcd-0', 'alice']]],
   [
-    'was raised by 0.6.0',
+    'has a total above its parts',
     [part('Eviction', 1, ['bob'], { lastTime: EARLIER })],
     [
       ['eviction', '1', EARLIER, 'pod/etcd-0', 'bob'],
@@ -69,7 +69,7 @@ test.each([
     ],
   ],
   [
-    'was raised by 0.6.0 for an earlier request',
+    'has a total above its parts because of an earlier request',
     [part('Eviction', 1, ['alice'])],
     [
       ['eviction', '1', LAST, 'pod/etcd-0', 'alice'],
@@ -77,7 +77,7 @@ test.each([
     ],
   ],
   [
-    'has a retry that 0.6.0 recorded',
+    'has a retry that only its total recorded',
     [part('Eviction', 2, ['alice'], { lastTime: EARLIER })],
     [['eviction', '2', EARLIER, 'pod/etcd-0', 'alice']],
   ],
