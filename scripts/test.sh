@@ -33,7 +33,7 @@
 # macOS has no kube-controller-manager, so `main` and most of `e2e` are left out there.
 # `ci` also needs Prometheus and strace (installed as root, otherwise it names the packages), and `all`
 # Chromium, some shells, an older Kubernetes, both major versions of Helm and other releases of Node.
-# Both build earlier releases of etcd-guard once, into ~/.cache/etcd-guard. Each takes over 300 MB.
+# Both build the latest release of etcd-guard once, into ~/.cache/etcd-guard. It takes over 300 MB.
 #
 # The last line counts the tests. With CI set, a missing program is a failure. Without CI, the tests
 # that need it are left out, each with a notice.

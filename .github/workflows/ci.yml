@@ -50,13 +50,13 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-          # All of the history: an earlier revision is built and run beside this one.
+          # All of the history: the latest release is built and run with this version.
           fetch-depth: 0
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
           node-version: 24.24.0
           cache: npm
-      - name: Keep etcd, Kubernetes, other Nodes and earlier releases between runs
+      - name: Keep etcd, Kubernetes, other Nodes and the latest release between runs
         uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/etcd-guard

@@ -6,7 +6,6 @@ import { getField, toRecord } from '../../src/text/json.ts';
 import { DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
 import { runCommand } from '../harness/guard/command-line.ts';
 import { PROMISE } from '../harness/guard/promises.ts';
-import { RELEASES } from '../harness/programs/releases.ts';
 import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
@@ -210,7 +209,6 @@ beforeAll(async () => {
   await writeFile(policy, JSON.stringify(AUDIT_POLICY));
   upgraded = await UpgradedCluster.start({
     program: inject('program'),
-    revision: RELEASES['0.4.1'],
     values: VALUES,
     firstHost: 246,
     apiArgs: [

@@ -510,8 +510,8 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     expect(await site.tryDelete('pods/etcd-1')).not.toContain('denied');
   });
 
-  test("is repaired after an earlier version's CRD and auto-protect dropped some of its fields", async () => {
-    const site = await Installation.create('rolled-back', sharedEtcd);
+  test('is completed if it was stored without handOff and shutdown', async () => {
+    const site = await Installation.create('incomplete', sharedEtcd);
     const key = 'etcd-guard.io/discovered';
     const { metadata, spec } = await admin.get(`${site.guards}/etcd`);
     const written = { ...JSON.parse(metadata.annotations?.[key] ?? ''), handOff: undefined };

@@ -4,12 +4,12 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
-import { parseObjects, findOnly, render, renderTogether, ROOT } from '../deploy/manifests.ts';
+import { parseObjects, findOnly, renderTogether, ROOT } from '../deploy/manifests.ts';
 import { PROTECTED } from '../harness/guard/admission-webhook.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { unpackEarlierTree } from '../harness/programs/earlier-program.ts';
-import { LATEST_RELEASE, RELEASES } from '../harness/programs/releases.ts';
-import { casesNightly, describeNightly } from '../harness/runner/once.ts';
+import { LATEST_RELEASE } from '../harness/programs/releases.ts';
+import { describeNightly } from '../harness/runner/once.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
@@ -223,7 +223,6 @@ describe('the off switch, while etcd-guard is down', () => {
   test.each([
     ['this version', null],
     ['the latest release', LATEST_RELEASE],
-    ...casesNightly([['0.1.0+3', RELEASES['0.1.0+3']] as const]),
   ] as const)('lets pods be created and deleted again with all components of %s', async (_name, revision) => {
     const pod = await create(leader);
     const parts = ['exclusiveLocks', 'injection', ...(hasEtcdFilter ? ['roleFloor', 'autoProtect'] : [])];
@@ -281,7 +280,7 @@ describeNightly('an upgrade keeps protecting a selected pod that does not look l
     return (await execa(await findHelmBinary(), all, { env })).stdout;
   }
 
-  /** Creates an EtcdGuard as the earlier version would have written it. */
+  /** Creates an EtcdGuard whose status names the pod. */
   async function createGuard(): Promise<void> {
     const path = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/kv';
     await api.apply({
@@ -295,12 +294,11 @@ describeNightly('an upgrade keeps protecting a selected pod that does not look l
   }
 
   test('with the chart, which narrows the webhook only once the pod is labelled', async () => {
-    const earlier = await unpackDeploy(directory, RELEASES['0.1.0+2']);
-    await helm('install', 'etcd-guard', join(earlier, CHART), '--create-namespace');
+    await helm('install', 'etcd-guard', join(ROOT, CHART), '--create-namespace', '--set=webhook.etcdOnly=false');
     await until('the guard is taken', () => createGuard().then(() => true));
     await until('it is protected', async () => !(await canGo(hidden, dryRun)));
 
-    const notes = await helm('upgrade', 'etcd-guard', join(ROOT, CHART));
+    const notes = await helm('upgrade', 'etcd-guard', join(ROOT, CHART), '--reset-values');
     expect(notes.includes(`don't look like etcd: default/${hidden}\n`)).toBe(hasEtcdFilter);
     await waitForWebhookChanges();
     expect(await canGo(hidden, dryRun)).toBe(false);
@@ -322,7 +320,6 @@ describeNightly('an upgrade keeps protecting a selected pod that does not look l
   test('with the folder webhook, with or without the component match-conditions', async () => {
     const kubectl = await findCurrentKubectl();
     const ways = [
-      await render(kubectl, join(await unpackDeploy(directory, RELEASES['0.1.0+1']), 'deploy/webhook')),
       await renderTogether(kubectl, ['webhook'], []),
       await renderTogether(kubectl, ['webhook'], ['webhook/components/match-conditions']),
     ];

@@ -12,7 +12,7 @@ import { DEPLOY, renderText, renderTogether, ROOT } from '../deploy/manifests.ts
 import { PROTECTED, REFUSED } from '../harness/guard/admission-webhook.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { buildEarlierProgram, unpackEarlierTree } from '../harness/programs/earlier-program.ts';
-import { RELEASES } from '../harness/programs/releases.ts';
+import { LATEST_RELEASE, LATEST_VERSION } from '../harness/programs/releases.ts';
 import { GuardedEtcd, getNode } from '../harness/installations/guarded-cluster.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
@@ -52,13 +52,13 @@ describe('an installation', () => {
   let directory: TemporaryDirectory;
   /** The folder below deploy/ that fits this API server's version. */
   let folder: string;
-  /** Manifests for `kubectl apply -f`: those of the released commit, and today's. */
+  /** Manifests for `kubectl apply -f`: those of the latest release, and today's. */
   let manifests: Readonly<Record<'released' | 'current', string>>;
   /** The programs that the node has, by the tag of their image. */
   const images: Record<string, string> = {};
 
   beforeAll(async () => {
-    const released = await buildEarlierProgram(RELEASES['0.1.0+1']);
+    const released = await buildEarlierProgram(LATEST_RELEASE);
     directory = await createTemporaryDirectory('installation');
     Object.assign(images, { released, [packageJson.version]: inject('program') });
     cluster = await InstalledGuard.start(images);
@@ -68,7 +68,7 @@ describe('an installation', () => {
     });
     folder = (await hasCel(cluster.api)) ? 'webhook' : 'overlays/webhook/legacy';
     await mkdir(join(directory.path, 'released'));
-    await unpackEarlierTree(RELEASES['0.1.0+1'], 'deploy', join(directory.path, 'released'));
+    await unpackEarlierTree(LATEST_RELEASE, 'deploy', join(directory.path, 'released'));
     const earlier = await renderText(kubectl, join(directory.path, 'released/deploy', folder));
     manifests = {
       released: earlier.replace(/(image: etcd-guard):\S+/, '$1:released'),
@@ -102,7 +102,7 @@ describe('an installation', () => {
   async function readKept() {
     const { admin } = cluster.api;
     const { metadata, spec } = await admin.get(etcd.guardPath);
-    // The released commit has fewer webhooks.
+    // The latest release may have fewer webhooks.
     const bundles = JSON.stringify(await admin.get(CONFIGURATION)).match(/"caBundle":"[^"]+"/g);
     return {
       guard: { uid: metadata.uid, spec },
@@ -237,14 +237,14 @@ describe('an installation', () => {
   );
 
   testOnce(
-    'from the chart of 0.1 is upgraded and rolled back as documented, and loses nothing',
+    'from the chart of the latest release is upgraded and rolled back as documented, and loses nothing',
     async () => {
       const checkout = join(directory.path, 'last-release');
       await mkdir(checkout);
-      await unpackEarlierTree(RELEASES['0.1.0+3'], CHART, checkout);
-      images['0.1.0'] = await buildEarlierProgram(RELEASES['0.1.0+3']);
+      await unpackEarlierTree(LATEST_RELEASE, CHART, checkout);
+      images[LATEST_VERSION] = await buildEarlierProgram(LATEST_RELEASE);
       await runHelm('upgrade', 'etcd-guard', join(checkout, CHART), '--reset-values', '--wait');
-      expect(await upgradeAndRollBack('0.1.0')).toEqual([]);
+      expect(await upgradeAndRollBack(LATEST_VERSION)).toEqual([]);
     },
     MINUTES_MS,
   );

@@ -5,9 +5,6 @@ import { readAlerts } from '../../scripts/monitoring/rules.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { parseExpression } from '../deploy/promql.ts';
 import type { AutoProtected } from '../harness/installations/auto-protected.ts';
-import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
-import { RELEASES } from '../harness/programs/releases.ts';
-import { testNightly } from '../harness/runner/once.ts';
 import type { EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
 import { until } from '../harness/processes/until.ts';
@@ -16,10 +13,8 @@ import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 const POLL = { timeout: 60_000, interval: 200 };
 const SHOP = '/api/v1/namespaces/shop';
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/shop/etcdguards/etcd';
-const CONFIGURATION = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
 const FAILED_OPEN = 'apiserver_admission_webhook_fail_open_count';
 const DRY_RUN = { dryRun: ['All'] };
-const LEADER_DENIED = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead/;
 /** Most tests read the API server's metrics twice, which takes much longer with these. */
 const LARGE_HISTOGRAMS = [
   'apiserver_request_body_size_bytes',
@@ -37,8 +32,6 @@ let upgraded: UpgradedCluster;
 beforeAll(async () => {
   upgraded = await UpgradedCluster.start({
     program: inject('program'),
-    revision: RELEASES['0.2.0'],
-    flags: '--set=autoProtect.enabled=true',
     firstHost: 187,
     // The taint eviction controller needs an index that the DaemonSet controller creates.
     controllers: ['taint-eviction-controller', 'daemonset-controller'],
@@ -87,28 +80,6 @@ async function traceCalls(request: () => Promise<string>) {
 }
 
 describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () => {
-  testNightly('a rollback to 0.2.0, and the next upgrade, keep the protection', async () => {
-    const isServed = async () => {
-      const text = await admin.requestText('GET', CONFIGURATION);
-      return text.match(/"caBundle":/g)?.length === text.match(/"clientConfig":/g)?.length;
-    };
-    await expect.poll(isServed, POLL).toBe(true);
-    await cluster.stopReplica();
-    await upgraded.paste('helm rollback etcd-guard -n etcd-guard');
-    expect(await admin.requestText('GET', CONFIGURATION)).not.toMatch(/other-|-for-guard/);
-    await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toBe('allowed');
-    await cluster.startReplica(await buildEarlierProgram(RELEASES['0.2.0']));
-    await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toMatch(LEADER_DENIED);
-
-    // The earlier replicas answer until the rollout has replaced them.
-    await cluster.upgrade();
-    expect(await tryDelete(`${SHOP}/pods/etcd-0`)).toMatch(LEADER_DENIED);
-    await expect.poll(isServed, POLL).toBe(true);
-    await cluster.stopReplica();
-    await cluster.startReplica();
-    await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toMatch(LEADER_DENIED);
-  });
-
   test('a retrying drain and a PVC deletion remove nothing that the quorum needs while etcd-guard hangs', async () => {
     const [pod, claim] = [`${SHOP}/pods/etcd-1`, `${SHOP}/persistentvolumeclaims/data-etcd-1`];
     await etcd.killMember('etcd-2');

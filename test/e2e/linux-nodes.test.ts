@@ -1,6 +1,6 @@
 // The real scheduler places etcd-guard's replicas, on a cluster whose Windows node has no taint.
 import { execa } from 'execa';
-import { mkdir, symlink, writeFile } from 'node:fs/promises';
+import { symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
@@ -9,9 +9,7 @@ import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/ku
 import { startKubelet, type Kubelet } from '../harness/kubernetes/kubelet.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
-import { unpackEarlierTree } from '../harness/programs/earlier-program.ts';
 import { findHelmBinary, HELM_MAJORS, type HelmMajor } from '../harness/programs/helm.ts';
-import { RELEASES } from '../harness/programs/releases.ts';
 
 const POLL = { timeout: 60_000, interval: 250 };
 /** The operating system and the pool of each node. */
@@ -27,8 +25,6 @@ const kubelets: Kubelet[] = [];
 
 beforeAll(async () => {
   directory = await createTemporaryDirectory('linux-nodes');
-  await mkdir(join(directory.path, 'earlier'));
-  await unpackEarlierTree(RELEASES['0.7.1'], CHART, join(directory.path, 'earlier'));
   await symlink(join(ROOT, 'deploy'), join(directory.path, 'deploy'));
   api = await startKubeApiserver();
   const controllers = ['deployment', 'replicaset', 'garbagecollector', 'resourcequota', 'serviceaccount'];
@@ -60,11 +56,8 @@ async function helm(major: HelmMajor, verb: string, ...args: readonly string[]):
   await execa(await findHelmBinary(major), words, { cwd: directory.path, env: { HOME: directory.path } });
 }
 
-test.each(HELM_MAJORS)("Helm %d adds Linux to a release's own nodeSelector, whose keys win", async (major) => {
-  await helm(major, 'install', join('earlier', CHART), '--create-namespace', '--set=nodeSelector.pool=main');
-  await expect.poll(listNodesOfReplicas, POLL).toEqual(['linux', 'windows']);
-
-  await helm(major, 'upgrade', CHART, '--reuse-values');
+test.each(HELM_MAJORS)("Helm %d adds Linux to the user's nodeSelector, whose keys win", async (major) => {
+  await helm(major, 'install', CHART, '--create-namespace', '--set=nodeSelector.pool=main');
   await expect.poll(listNodesOfReplicas, POLL).toEqual(['linux', 'linux']);
 
   await helm(major, 'upgrade', CHART, '--reuse-values', String.raw`--set=nodeSelector.kubernetes\.io/os=windows`);
@@ -72,10 +65,6 @@ test.each(HELM_MAJORS)("Helm %d adds Linux to a release's own nodeSelector, whos
 
   await helm(major, 'upgrade', CHART, '--reset-values');
   await expect.poll(listNodesOfReplicas, POLL).not.toContain('windows');
-
-  await helm(major, 'rollback', '1');
-  const selector = '-o=jsonpath={.spec.template.spec.nodeSelector}';
-  expect((await api.kubectl('get', 'deployment/etcd-guard', '-n=etcd-guard', selector)).stdout).toBe('{"pool":"main"}');
   await helm(major, 'uninstall');
 });
 

@@ -5,11 +5,7 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { stringify } from 'yaml';
 import { CHART } from '../../scripts/chart/files.ts';
 import { DEPLOY } from '../deploy/manifests.ts';
-import { DELETION_PROTECTION, FAIL_FOR_ETCD } from '../harness/installations/auto-protected.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
-import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
-import { RELEASES } from '../harness/programs/releases.ts';
-import { testNightly } from '../harness/runner/once.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
 import { runInShell } from '../harness/docs/shell.ts';
@@ -44,8 +40,6 @@ describe('the commands of docs/install/audit-mode.md for Helm', () => {
   beforeAll(async () => {
     upgraded = await UpgradedCluster.start({
       program: inject('program'),
-      revision: RELEASES['0.4.1'],
-      flags: `--set autoProtect.enabled=true,${FAIL_FOR_ETCD},${DELETION_PROTECTION}`,
       firstHost: 207,
     });
     ({ api } = upgraded.cluster);
@@ -114,18 +108,6 @@ describe('the commands of docs/install/audit-mode.md for Helm', () => {
     await expectAuditing();
     expect([await readValues(), await readGuard()]).toEqual([values, guard]);
   }, 300_000);
-
-  testNightly(
-    'can be followed by a rollback to 0.4.1, which enforces',
-    async () => {
-      const guard = await readGuard();
-      await upgraded.rollBack(await buildEarlierProgram(RELEASES['0.4.1']));
-      await expectEnforcing();
-      await expect.poll(async () => JSON.stringify((await api.admin.get(GUARD)).status), POLL).not.toContain('Audit');
-      expect(await readGuard()).toEqual(guard);
-    },
-    300_000,
-  );
 });
 
 test('the commands of docs/install/audit-mode.md for kustomize switch to audit mode and back', async ({

@@ -16,7 +16,7 @@ let checkout: Checkout;
 
 beforeAll(async () => {
   const program = inject('program');
-  upgraded = await UpgradedCluster.start({ program, revision: LATEST_RELEASE, firstHost: 234 });
+  upgraded = await UpgradedCluster.start({ program, firstHost: 234 });
   ({ cluster } = upgraded);
   checkout = await Checkout.create(cluster.api, { program, helm: await findHelmBinary() });
 }, 240_000);
@@ -155,7 +155,7 @@ describe('with the recommended installation', { timeout: 180_000 }, () => {
   });
 
   test("the latest release's CRD stores the conditions, and its program takes the status over", async () => {
-    const chart = await upgraded.unpackChart(LATEST_RELEASE);
+    const chart = await upgraded.unpackReleasedChart();
     await upgraded.paste(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-then-reuse-values`);
     await annotate('pod/etcd-1 etcd-guard.io/break-glass=lost');
     await checkout.paste('kubectl wait etcdguard/etcd -n shop --for=condition=OverridesEnded=False');

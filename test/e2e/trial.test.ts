@@ -9,7 +9,7 @@ import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
 import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
-import { RELEASES } from '../harness/programs/releases.ts';
+import { LATEST_RELEASE } from '../harness/programs/releases.ts';
 
 const POLL = { timeout: 60_000, interval: 300 };
 const TIMEOUT_MS = 300_000;
@@ -20,21 +20,10 @@ const program = inject('program');
 
 let upgraded: UpgradedCluster;
 let api: KubeApiserver;
-let earlier: { readonly program: string; readonly chart: string };
-/** The version whose record has no `operations`. */
-let totalsOnly: typeof earlier;
 
 beforeAll(async () => {
-  upgraded = await UpgradedCluster.start({ program, revision: RELEASES['0.5.0'], flags: VALUES, firstHost: 210 });
+  upgraded = await UpgradedCluster.start({ program, firstHost: 210 });
   ({ api } = upgraded.cluster);
-  earlier = {
-    program: await buildEarlierProgram(RELEASES['0.5.0']),
-    chart: await upgraded.unpackChart(RELEASES['0.5.0']),
-  };
-  totalsOnly = {
-    program: await buildEarlierProgram(RELEASES['0.6.0']),
-    chart: await upgraded.unpackChart(RELEASES['0.6.0']),
-  };
 }, TIMEOUT_MS);
 
 afterAll(async () => {
@@ -58,7 +47,7 @@ async function pasteKubectl(command: string): Promise<string> {
 }
 
 /** Installs a chart in audit mode, and runs a program with it and a new etcd. */
-async function startTrial(namespace: string, version: typeof earlier): Promise<void> {
+async function startTrial(namespace: string, version = { chart: CHART, program }): Promise<void> {
   const install = `helm upgrade etcd-guard ${version.chart} -n etcd-guard --reset-values ${VALUES}`;
   await upgraded.changeVersion(install, version.program);
   await upgraded.runEtcd(namespace);
@@ -116,11 +105,6 @@ async function drainLeaderInVain(namespace: string, user: string): Promise<void>
   expect(stderr).toContain('disruption budget');
 }
 
-/** Makes enforcing deny each eviction of the leader, instead of transferring leadership. */
-async function forbidTransfers(namespace: string): Promise<void> {
-  await api.admin.patch(getGuardPath(namespace), { spec: { policy: { handOff: [] } } });
-}
-
 /** Returns the REQUEST, COUNT and CALLERS of each row that `status -A` prints for LeaderProtected. */
 async function readRows(namespace: string): Promise<readonly string[]> {
   const report = (await runStatus('-A'))
@@ -153,121 +137,26 @@ async function readStored(namespace: string): Promise<unknown> {
   );
 }
 
-/** Returns the fields of the record that 0.6.0 knows, except for those that a restart changes. */
-async function readTotals(namespace: string): Promise<unknown> {
+/** Returns the record, except for the fields that a restart changes. */
+async function readLastingRecord(namespace: string): Promise<unknown> {
   return JSON.parse(JSON.stringify(await readRecord(namespace)), (key, value) =>
-    ['operations', 'renewTime', 'gaps'].includes(key) ? undefined : value,
+    ['renewTime', 'gaps'].includes(key) ? undefined : value,
   );
 }
 
-/** Checks that a change of version keeps all that 0.6.0 stores, and that the trial continues. */
+/** Checks that a change of version keeps all that is stored, and that the trial continues. */
 async function expectKeptBy(namespace: string, changeVersion: () => Promise<void>): Promise<void> {
-  const before = [await readStored(namespace), await readTotals(namespace)];
+  const before = [await readStored(namespace), await readLastingRecord(namespace)];
   await changeVersion();
   await awaitReviews(namespace);
-  expect([await readStored(namespace), await readTotals(namespace)]).toEqual(before);
+  expect([await readStored(namespace), await readLastingRecord(namespace)]).toEqual(before);
   expect(await readReport(namespace)).toMatchObject({ state: 'Recording' });
 }
-
-/** Counts the requests for single EtcdGuards, as the API server sees them. */
-async function countRequests(verb: 'GET' | 'PUT'): Promise<number> {
-  const series = new RegExp(`^apiserver_request_total.*resource="etcdguards".*verb="${verb}"`);
-  const lines = (await api.admin.requestText('GET', '/metrics')).split('\n').filter((line) => series.test(line));
-  return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
-}
-
-// The tests that count writes come first, because the API server counts those of all EtcdGuards.
-
-test(
-  'with the CRD of 0.5.0, the report says that there is no record, and nothing is written in a loop',
-  async () => {
-    await startTrial('old-crd', { ...earlier, program });
-    await api.admin.delete('/api/v1/namespaces/old-crd/pods/etcd-0');
-    await expect.poll(() => readGuard('old-crd'), POLL).toHaveProperty('status.healthyVoters', 2);
-    expect(await readReport('old-crd')).toMatchObject({ state: 'NotRecorded', record: null });
-    expect(await runStatus('-A')).toContain('old-crd/etcd: There is no record of this trial');
-
-    // The annotation causes a reconcile every second, which begins with a GET.
-    const watchUntil = (time: string | null) =>
-      api.admin.patch(getGuardPath('old-crd'), { metadata: { annotations: { 'etcd-guard.io/watch-until': time } } });
-    await watchUntil('2100-01-01T00:00:00Z');
-    const [reads, writes] = [await countRequests('GET'), await countRequests('PUT')];
-    await expect.poll(() => countRequests('GET'), { ...POLL, interval: 2_000 }).toBeGreaterThan(reads + 12);
-    expect(writes).toBeGreaterThan(0);
-    expect((await countRequests('PUT')) - writes).toBeLessThanOrEqual(2);
-    await watchUntil(null);
-  },
-  TIMEOUT_MS,
-);
-
-test(
-  'with the CRD of 0.6.0, the requests are of an unknown kind, and retries are neither counted nor written',
-  async () => {
-    await startTrial('pruned', { ...totalsOnly, program });
-    await forbidTransfers('pruned');
-    await replaceLeader('pruned', JOB);
-    await evictInVain('pruned', 'etcd-0');
-    await expect.poll(() => readRows('pruned'), POLL).toEqual(['unknown 2 kubernetes-admin']);
-
-    const writes = await countRequests('PUT');
-    let retries = 0;
-    const retry = () => evictInVain('pruned', 'etcd-0').then(() => (retries += 1));
-    // The recorder may write every 2 s.
-    await expect.poll(retry, { ...POLL, interval: 2_500 }).toBe(10);
-    // The recorder may renew a time, and the Lease holder the status of each of the two EtcdGuards.
-    expect((await countRequests('PUT')) - writes).toBeLessThanOrEqual(3);
-    expect(await readRows('pruned')).toEqual(['unknown 2 kubernetes-admin']);
-  },
-  TIMEOUT_MS,
-);
-
-test(
-  '0.5.0 in audit mode upgrades and rolls back, and keeps all that it stored',
-  async () => {
-    await startTrial('kept', earlier);
-    await evictInVain('kept', 'etcd-1');
-    const stored = await readStored('kept');
-    expect(stored).toMatchObject({
-      guard: { status: { mode: 'Audit', disruptedPods: expect.any(Object), volumes: expect.any(Object) } },
-      certificate: { length: 1 },
-    });
-    expect(await readReport('kept')).toMatchObject({ state: 'NotRecorded' });
-
-    await upgraded.changeVersion(UPGRADE, program);
-    await awaitReviews('kept');
-    await evictInVain('kept', 'etcd-2');
-    await expect.poll(() => readRecord('kept'), POLL).toMatchObject({ wouldDeny: [{ reason: 'QuorumAtRisk' }] });
-    expect(await readStored('kept')).toEqual(stored);
-
-    await upgraded.rollBack(earlier.program);
-    expect(await readStored('kept')).toEqual(stored);
-    await awaitReviews('kept');
-    expect(await readReport('kept')).toMatchObject({ state: 'NotRecorded' });
-  },
-  TIMEOUT_MS,
-);
-
-test(
-  '0.5.0 keeps the record if the new CRD stays, and its time is reported as a gap',
-  async () => {
-    await startTrial('gap', { chart: CHART, program });
-    await evictInVain('gap', 'etcd-0');
-    await upgraded.changeVersion('', earlier.program);
-    await rewriteStatus('gap');
-    const record = { wouldTransfer: { count: 1 } };
-    expect(await readReport('gap')).toMatchObject({ state: 'Interrupted', record });
-    await upgraded.changeVersion('', program);
-    await expect
-      .poll(() => readReport('gap'), POLL)
-      .toMatchObject({ state: 'Recording', record: { ...record, gaps: { length: 1 } } });
-  },
-  TIMEOUT_MS,
-);
 
 test(
   'the report and the Events have each request once, and the report outlasts the replica and the trial',
   async () => {
-    await startTrial('shop', { chart: CHART, program });
+    await startTrial('shop');
     expect(await runStatus('-A')).toMatch(/shop\/etcd: The trial has recorded no would-be denials .* since 2/);
     await api.admin.delete('/api/v1/namespaces/shop/persistentvolumeclaims/data-etcd-1');
     await api.admin.patch('/apis/apps/v1/namespaces/shop/statefulsets/etcd/scale', { spec: { replicas: 1 } });
@@ -304,7 +193,7 @@ test(
 test(
   "a job's deletion and a later drain that would be denied for the same reason have a row each",
   async () => {
-    await startTrial('callers', { chart: CHART, program });
+    await startTrial('callers');
     await replaceLeader('callers', JOB);
     // Another drain has reserved a follower, so etcd can't spare the leader even after a transfer.
     await evictInVain('callers', 'etcd-1');
@@ -318,31 +207,20 @@ test(
 );
 
 test(
-  'a trial of 0.6.0 continues through the upgrade and the rollback, which loses only the operations',
+  'a trial of the latest release continues through the upgrade and the rollback',
   async () => {
-    await startTrial('running', totalsOnly);
-    await forbidTransfers('running');
+    const released = {
+      program: await buildEarlierProgram(LATEST_RELEASE),
+      chart: await upgraded.unpackReleasedChart(),
+    };
+    await startTrial('running', released);
     await replaceLeader('running', JOB);
-    await expect.poll(() => readRows('running'), POLL).toEqual([`unknown 1 ${JOB}`]);
+    await expect.poll(() => readRows('running'), POLL).toEqual([`deletion 1 ${JOB}`]);
 
     await expectKeptBy('running', () => upgraded.changeVersion(UPGRADE, program));
     await replaceLeader('running', 'alice');
-    await expect.poll(() => readRows('running'), POLL).toEqual([`unknown 1 ${JOB}`, 'deletion 1 alice']);
-
-    // An old replica with the new CRD, as during the rollout.
-    await expectKeptBy('running', () => upgraded.changeVersion('', totalsOnly.program));
-    await replaceLeader('running', 'bob');
-    await expect.poll(() => readRows('running'), POLL).toEqual([`unknown 2 ${JOB}, bob`, 'deletion 1 alice']);
-    await expectKeptBy('running', () => upgraded.changeVersion('', program));
-    await drainLeaderInVain('running', 'carol');
-    await expect
-      .poll(() => readRows('running'), POLL)
-      .toEqual([`unknown 2 ${JOB}, bob`, 'deletion 1 alice', 'eviction 1 carol']);
-
-    await expectKeptBy('running', () => upgraded.rollBack(totalsOnly.program));
-    await expect.poll(() => readRows('running'), POLL).toEqual(['unknown 4 carol']);
-    await expectKeptBy('running', () => upgraded.changeVersion(UPGRADE, program));
-    await expect.poll(() => readRows('running'), POLL).toEqual(['unknown 4 carol']);
+    await expect.poll(() => readRows('running'), POLL).toEqual([`deletion 2 ${JOB}, alice`]);
+    await expectKeptBy('running', () => upgraded.rollBack(released.program));
   },
   TIMEOUT_MS,
 );
@@ -350,7 +228,7 @@ test(
 test(
   'the dry run before the switch reveals an unreachable webhook, which the record does not',
   async ({ onTestFinished }) => {
-    await startTrial('blind', { chart: CHART, program });
+    await startTrial('blind');
     const command = readBlock('docs/install/audit-mode.md:dry-run', { NS: 'blind' }).trim();
     const dryRun = () => api.kubectl(...command.split(' ').slice(1));
     expect((await dryRun()).stderr).toContain('would deny this request (LeaderProtected)');

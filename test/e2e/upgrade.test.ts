@@ -28,16 +28,11 @@ const statusSchema = z.looseObject({
   health: z.string().optional(),
   conditions: z.array(z.record(z.string(), z.unknown())).default([]),
 });
-/** Removes messages, whose wording may differ between versions, and what only the newer version reports. */
+/** Removes messages, whose wording may differ between versions, and what changes by itself. */
 function stripMessages(status: z.infer<typeof statusSchema>): unknown {
-  const common = status.conditions.filter(({ type }) => type !== 'Resilient');
-  return {
-    ...status,
-    lastCheckTime: undefined,
-    // Only the new version writes the records of volumes.
-    volumes: undefined,
-    conditions: common.map((one) => ({ ...one, message: '' })),
-  };
+  return JSON.parse(JSON.stringify(status), (key, value) =>
+    ['message', 'lastCheckTime', 'raftIndex'].includes(key) ? undefined : value,
+  );
 }
 
 const leaseSchema = z.looseObject({ holderIdentity: z.string().default('') });
@@ -87,7 +82,7 @@ async function waitForKeeper(guard: GuardProcess): Promise<void> {
   );
 }
 
-describe('an earlier version running next to this one', () => {
+describe('the latest release running next to this version', () => {
   let cluster: MixedCluster;
   let etcd: GuardedEtcd;
 
@@ -446,7 +441,6 @@ describe('an earlier version running next to this one', () => {
   });
 });
 
-/** Matches the quorum denial of either version. */
 function quorumPattern({ name }: EtcdMember): RegExp {
-  return new RegExp(`(${name} is needed by|Without ${name},) etcd cluster default/etcd`);
+  return new RegExp(`Without ${name}, etcd cluster default/etcd`);
 }

@@ -9,11 +9,11 @@ import { GUARD_USER } from '../../harness/installations/guarded-cluster.ts';
 import { GUARD_PATH } from '../../harness/installations/settings.ts';
 import { UnprotectedCluster, type Protection } from '../../harness/installations/unprotected-cluster.ts';
 import { buildEarlierCheckout, buildEarlierProgram } from '../../harness/programs/earlier-program.ts';
-import { LATEST_RELEASE, RELEASES } from '../../harness/programs/releases.ts';
+import { LATEST_RELEASE, LATEST_VERSION } from '../../harness/programs/releases.ts';
 
 const MINUTES_MS = 600_000;
 const POLL = { timeout: 90_000, interval: 1_000 };
-const RELEASED_TAG = Object.entries(RELEASES).find(([, commit]) => commit === LATEST_RELEASE)?.[0] ?? '';
+
 const NEW_TAG = 'next';
 const REGISTRY = 'images.example.org';
 const IN_POD = 'kubectl exec -n etcd-guard deploy/etcd-guard --';
@@ -27,7 +27,7 @@ let current: Checkout;
 beforeAll(async () => {
   const program = inject('program');
   const released = await buildEarlierProgram(LATEST_RELEASE);
-  const images = { [RELEASED_TAG]: released, [packageJson.version]: program, [NEW_TAG]: program };
+  const images = { [LATEST_VERSION]: released, [packageJson.version]: program, [NEW_TAG]: program };
   cluster = await UnprotectedCluster.start(images, 105);
 }, MINUTES_MS);
 
@@ -104,7 +104,7 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     await setRegistry(old);
     await old.write('local/kustomization.yaml', setComponents(PRIVATE_REGISTRY, ...autoProtect));
     await old.paste(readBlock('docs/install/kustomize.md:apply'));
-    await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'denied');
+    await expectRunning(`${REGISTRY}/etcd-guard:${LATEST_VERSION}`, 'denied');
     expect(await cluster.readPodSpec()).not.toHaveProperty('imagePullSecrets');
     const { uid } = (await cluster.guard.api.admin.get(GUARD_PATH)).metadata;
     const releasedSelector = await readNodeSelector();
@@ -113,7 +113,7 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     await expect.poll(tryToDeleteGuard, POLL).toMatchObject({ exitCode: 1 });
     await old.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', values));
     await old.paste(readBlock('docs/install/audit-mode.md:delete-policy'));
-    await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'reported');
+    await expectRunning(`${REGISTRY}/etcd-guard:${LATEST_VERSION}`, 'reported');
     await expect.poll(tryToDeleteGuard, POLL).toMatchObject({ exitCode: 0 });
 
     await current.write('local/kustomization.yaml', setComponents(PRIVATE_REGISTRY));
@@ -130,7 +130,7 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     await expect.poll(tryToDeleteGuard, POLL).toMatchObject({ exitCode: 1 });
 
     await old.paste(readBlock('docs/install/upgrading.md:apply', values));
-    await expectRunning(`${REGISTRY}/etcd-guard:${RELEASED_TAG}`, 'denied');
+    await expectRunning(`${REGISTRY}/etcd-guard:${LATEST_VERSION}`, 'denied');
     expect(await readNodeSelector()).toEqual(releasedSelector);
     expect(await cluster.guard.api.admin.get(GUARD_PATH)).toHaveProperty('metadata.uid', uid);
   });
@@ -138,7 +138,7 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
   test('a trial without a kustomization keeps the new image through the switches after an upgrade', async () => {
     await old.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: 'deploy' }));
     await protect(old);
-    await expectRunning(`etcd-guard:${RELEASED_TAG}`, 'reported');
+    await expectRunning(`etcd-guard:${LATEST_VERSION}`, 'reported');
 
     const values = { BASE: 'deploy', DIRECTORY: 'local' };
     await current.paste(`tag=${NEW_TAG}\n${readBlock('docs/install/upgrading.md:write-kustomization', values)}`);
@@ -150,7 +150,7 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     await expectRunning(`etcd-guard:${NEW_TAG}`, 'reported');
 
     await old.paste(readBlock('docs/install/audit-mode.md:kustomize-audit', { DIRECTORY: 'deploy' }));
-    await expectRunning(`etcd-guard:${RELEASED_TAG}`, 'reported');
+    await expectRunning(`etcd-guard:${LATEST_VERSION}`, 'reported');
     const replicaSets = await old.paste(
       readInlineCode('docs/install/upgrading.md', 'kubectl -n etcd-guard get replicasets'),
     );
@@ -159,9 +159,9 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
     // The rollback in a new checkout of the old version.
     await current.paste(readBlock('docs/install/upgrading.md:apply', values));
     await expectRunning(`etcd-guard:${NEW_TAG}`, 'denied');
-    await old.paste(`tag=${RELEASED_TAG}\n${readBlock('docs/install/upgrading.md:write-kustomization', values)}`);
+    await old.paste(`tag=${LATEST_VERSION}\n${readBlock('docs/install/upgrading.md:write-kustomization', values)}`);
     await old.paste(readBlock('docs/install/upgrading.md:apply', values));
-    await expectRunning(`etcd-guard:${RELEASED_TAG}`, 'denied');
+    await expectRunning(`etcd-guard:${LATEST_VERSION}`, 'denied');
   });
 
   test('a kustomization that contains the checkout can start a trial once it has its own directory', async () => {

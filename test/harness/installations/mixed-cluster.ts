@@ -1,7 +1,7 @@
 import { webhookConfiguration, PROTECTED } from '../guard/admission-webhook.ts';
 import { CertificateAuthority } from '../network/certificates.ts';
 import { buildEarlierProgram } from '../programs/earlier-program.ts';
-import { RELEASES } from '../programs/releases.ts';
+import { LATEST_RELEASE } from '../programs/releases.ts';
 import { startGuard, type GuardProcess } from '../guard/guard-process.ts';
 import { GUARD_USER, GuardedEtcd, install, type GuardedEtcdOptions } from './guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../kubernetes/kube-apiserver.ts';
@@ -9,7 +9,7 @@ import { startRoundRobin, type Listener } from '../network/loopback.ts';
 import type { ProcessExit } from '../processes/managed-process.ts';
 import { until } from '../processes/until.ts';
 
-/** `old` is the first release, and `new` is built from the current sources. */
+/** `old` is the latest release, and `new` is built from the current sources. */
 export type Age = 'old' | 'new';
 
 /** A replica of either version. */
@@ -54,7 +54,7 @@ export class MixedCluster {
 
   /** Starts the cluster without any replica. */
   static async start(program: string): Promise<MixedCluster> {
-    const programs = { old: await buildEarlierProgram(RELEASES['0.1.0+1']), new: program };
+    const programs = { old: await buildEarlierProgram(LATEST_RELEASE), new: program };
     const api = await startKubeApiserver();
     try {
       await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });

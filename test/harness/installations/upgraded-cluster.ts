@@ -6,14 +6,13 @@ import { CHART } from '../../../scripts/chart/files.ts';
 import { ROOT } from '../../deploy/manifests.ts';
 import { AutoProtected } from './auto-protected.ts';
 import { unpackEarlierTree } from '../programs/earlier-program.ts';
+import { LATEST_RELEASE } from '../programs/releases.ts';
 import { LASTING_LEADER, startEtcdCluster, type EtcdCluster } from '../etcd/etcd-cluster.ts';
 import { findHelmBinary } from '../programs/helm.ts';
 import { readBlock } from '../docs/blocks.ts';
 import { runInShell } from '../docs/shell.ts';
-import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import { findFreePort } from '../network/loopback.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
-import { includesTier } from '../runner/tier.ts';
 import { statefulSet } from '../workloads/stateful-etcd.ts';
 
 const historySchema = z.array(z.object({ revision: z.number(), app_version: z.string() }));
@@ -32,11 +31,7 @@ export class UpgradedCluster {
 
   static async start(options: {
     readonly program: string;
-    /** The release to start from. Lower tiers than nightly don't roll back to it, and start with today's chart. */
-    readonly revision: string;
-    /** Helm's flags for the earlier chart. */
-    readonly flags?: string;
-    /** More values for today's chart. */
+    /** More values for the chart. */
     readonly values?: readonly string[];
     /** The last byte of etcd-0's loopback address. */
     readonly firstHost: number;
@@ -44,26 +39,24 @@ export class UpgradedCluster {
     readonly controllers?: readonly string[];
     readonly apiArgs?: readonly string[];
   }): Promise<UpgradedCluster> {
-    const { program, revision, flags = '', values = [], firstHost, controllers = [], apiArgs = [] } = options;
+    const { program, values = [], firstHost, controllers = [], apiArgs = [] } = options;
     const directory = await createTemporaryDirectory('upgraded');
-    const prepare = async (api: KubeApiserver) => {
-      if (!includesTier('nightly')) return;
-      const chart = await unpackChart(directory, revision);
-      await pasteHelm(api, directory, `helm install etcd-guard ${chart} -n etcd-guard --create-namespace ${flags}`);
-    };
     const hosts = [0, 1, 2].map((ordinal) => `127.0.0.${firstHost + ordinal}`);
     const clientPort = await findFreePort(hosts[0]);
     const [cluster, etcd] = await Promise.all([
-      AutoProtected.start(program, { prepare, values, controllers, apiArgs }),
+      AutoProtected.start(program, { values, controllers, apiArgs }),
       startEtcdCluster({ members: 3, hosts, clientPort, ...LASTING_LEADER }),
     ]);
     await etcd.moveLeader('etcd-0');
     return new UpgradedCluster(cluster, etcd, directory);
   }
 
-  /** Returns the folder of an earlier revision's chart. */
-  unpackChart(revision: string): Promise<string> {
-    return unpackChart(this.#directory, revision);
+  /** Returns the directory of the latest release's chart. */
+  async unpackReleasedChart(): Promise<string> {
+    const checkout = join(this.#directory.path, 'released');
+    await mkdir(checkout, { recursive: true });
+    await unpackEarlierTree(LATEST_RELEASE, CHART, checkout);
+    return join(checkout, CHART);
   }
 
   /** Runs Helm's commands, and replaces the replica by one of this program. */
@@ -82,8 +75,12 @@ export class UpgradedCluster {
     await this.changeVersion(commands, program);
   }
 
-  paste(commands: string): Promise<void> {
-    return pasteHelm(this.cluster.api, this.#directory, commands);
+  /** Runs Helm's commands in this checkout, without `--wait`: no controller runs the Deployment. */
+  async paste(commands: string): Promise<void> {
+    const script = `helm() { "$HELM" "$@"; }\n${commands.replaceAll(' --wait', '')}`;
+    const { kubeconfig } = this.cluster.api;
+    const env = { KUBECONFIG: kubeconfig, HOME: this.#directory.path, HELM: await findHelmBinary(), tag: 'new' };
+    await runInShell(script, { cwd: ROOT, env });
   }
 
   /** Creates a namespace with the StatefulSet `etcd`, its claims, and a Ready pod for each member. */
@@ -126,18 +123,4 @@ export class UpgradedCluster {
     const manifest = statefulSet({ name: 'etcd', claims: true }, pods);
     return { ...Object(manifest), metadata: { name: 'etcd' } };
   }
-}
-
-async function unpackChart({ path }: TemporaryDirectory, revision: string): Promise<string> {
-  const checkout = join(path, revision);
-  await mkdir(checkout, { recursive: true });
-  await unpackEarlierTree(revision, CHART, checkout);
-  return join(checkout, CHART);
-}
-
-/** Runs Helm's commands in this checkout, without `--wait`: no controller runs the Deployment. */
-async function pasteHelm({ kubeconfig }: KubeApiserver, home: TemporaryDirectory, commands: string): Promise<void> {
-  const script = `helm() { "$HELM" "$@"; }\n${commands.replaceAll(' --wait', '')}`;
-  const env = { KUBECONFIG: kubeconfig, HOME: home.path, HELM: await findHelmBinary(), tag: 'new' };
-  await runInShell(script, { cwd: ROOT, env });
 }

@@ -6,7 +6,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createTemporaryDirectory } from '../processes/reaper.ts';
 import { includesTier } from '../runner/tier.ts';
-import { LATEST_RELEASE, RELEASES } from './releases.ts';
+import { LATEST_RELEASE } from './releases.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const WITH_CURRENT_NODE = { PATH: dirname(process.execPath) + delimiter + process.env['PATH'] };
@@ -45,9 +45,9 @@ export async function unpackEarlierTree(revision: string, path: string, into: st
   await execa('tar', ['-xf', archive, '-C', into]);
 }
 
-/** Throws if the oldest release is missing, as in a shallow clone. */
+/** Throws if the latest release is missing, as in a shallow clone. */
 export async function requireHistory(): Promise<void> {
-  await resolveCommit(RELEASES['0.1.0+1']);
+  await resolveCommit(LATEST_RELEASE);
 }
 
 function getCache(): string {

@@ -32,14 +32,13 @@ const NIGHTLY_FILES = new Set(
     'e2e/upgrade',
     'integration/etcd-upgrade',
     'integration/node-releases',
-    'integration/trial-versions',
     // They repeat other tests with a heavier program: a browser, a terminal, npm, or thousands of connections.
     'integration/completion',
     'integration/hostile-connections',
     'integration/install',
     'integration/status-page',
     'integration/terminal',
-    // e2e/rollback and e2e/helm-uninstall cover the latest release; this one starts from the first.
+    // It takes minutes, and e2e/rollback and e2e/helm-uninstall cover the upgrade and the uninstall.
     'e2e/installation',
     // It takes minutes, and the unit tests of test/status/trial cover the record.
     'e2e/trial',
