@@ -777,10 +777,10 @@ spec:
                     gaps:
                       type: array
                       description: >-
-                        The periods whose requests may be missing, because etcd-guard was down for minutes,
-                        a version before 0.6.0 ran, or the webhook was not registered for the namespace. A
-                        webhook that the API server can't reach causes no gap. If there are too many gaps,
-                        the oldest are joined.
+                        The periods whose requests may be missing, because etcd-guard was down for minutes or
+                        did not record, or the webhook was not registered for the namespace. A webhook that
+                        the API server can't reach causes no gap. If there are too many gaps, the oldest are
+                        joined.
                       items:
                         type: object
                         properties:
@@ -854,8 +854,8 @@ spec:
                           operations:
                             type: array
                             description: >-
-                              Divides count by operation, and names the callers. Version 0.6.0 adds only to
-                              count, so the sum can be lower.
+                              Divides count by operation, and names the callers. The sum can be lower than
+                              count, if requests were recorded without their operation.
                             items:
                               type: object
                               properties:
@@ -863,7 +863,7 @@ spec:
                                   type: string
                                   description: >-
                                     Eviction, Deletion or Update. Unknown for the requests that were
-                                    recorded by version 0.6.0, or with its CRD.
+                                    recorded without their operation.
                                   maxLength: 253
                                 count:
                                   type: integer
@@ -951,8 +951,8 @@ spec:
                         operations:
                           type: array
                           description: >-
-                            Divides count by operation, and names the callers. Version 0.6.0 adds only to
-                            count, so the sum can be lower.
+                            Divides count by operation, and names the callers. The sum can be lower than
+                            count, if requests were recorded without their operation.
                           items:
                             type: object
                             properties:
@@ -960,7 +960,7 @@ spec:
                                 type: string
                                 description: >-
                                   Eviction, Deletion or Update. Unknown for the requests that were recorded
-                                  by version 0.6.0, or with its CRD.
+                                  without their operation.
                                 maxLength: 253
                               count:
                                 type: integer
