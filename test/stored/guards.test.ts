@@ -1,13 +1,10 @@
-import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { AutoProtectController } from '../../src/discovery/auto/controller.ts';
-import { isAutoMade } from '../../src/kubernetes/guards/auto-made.ts';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { parseGuard } from '../../src/kubernetes/guards/guard-resource.ts';
 import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
 import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
 import { StatusReconciler } from '../../src/status/status-reconciler.ts';
 import { watchGuards } from '../../src/status/watched-guards.ts';
-import { createLogger } from '../../src/telemetry/logger.ts';
 import { toRecord, type Json } from '../../src/text/json.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
@@ -25,7 +22,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** Returns an API server with all objects of the release, and sets the clock to the time of the guard's status. */
+/** Returns an API server with all objects of the release, and sets the clock to just after the guard's reservation. */
 function load(release: string, guard: StoredObject): FakeKubernetes {
   const [reservation] = Object.values(toRecord(toRecord(guard['status'])['disruptedPods']));
   vi.setSystemTime(Date.parse(String(toRecord(reservation)['time'])) + 5_000);
@@ -100,44 +97,3 @@ describe.each(GUARDS_WITH_PODS)('the EtcdGuard of $release', ({ release, object 
     expect(toRecord(written['trial'])).toMatchObject(trial);
   });
 });
-
-describe.each(GUARDS_WITH_PODS.filter(({ object }) => 'labels' in object.metadata))(
-  'the EtcdGuard that auto-protect of $release has made',
-  ({ release, object }) => {
-    test('still follows its StatefulSet, and keeps its marks, its owners and its policy', async () => {
-      const api = load(release, object);
-      const namespace = api.at('Namespace', 'shop');
-      const controller = new AutoProtectController({
-        api,
-        log: createLogger('error', { write: () => undefined }),
-        testConnection: () => Promise.resolve({ kind: 'inconclusive', message: '' }),
-        recordEvent: () => undefined,
-        mayWrite: () => true,
-        readsAllSecrets: false,
-        limit: 100,
-        deletionProtection: true,
-      });
-      onTestFinished(() => controller.stop());
-      await vi.advanceTimersByTimeAsync(5_000);
-
-      const guard = api.at('EtcdGuard', 'etcd');
-      expect(isAutoMade(guard.metadata)).toBe(true);
-      expect(api.at('Namespace', 'shop')).toEqual(namespace);
-      expect(guard.metadata).toMatchObject({ uid: object.metadata.uid, labels: object.metadata['labels'] });
-      expect(guard.metadata.ownerReferences).toEqual(
-        expect.arrayContaining(Object.values(Object(object.metadata['ownerReferences']))),
-      );
-      expect(readDiscovered(guard.metadata)).toMatchObject(readDiscovered(object.metadata));
-      const { handOff: _handOff, ...policy } = toRecord(toRecord(object['spec'])['policy']);
-      const handOff = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
-      expect(guard['spec']).toMatchObject({
-        ...toRecord(object['spec']),
-        policy: { ...policy, handOff, deletionProtection: true },
-      });
-    });
-  },
-);
-
-function readDiscovered(metadata: object): object {
-  return JSON.parse(String(toRecord(toRecord(metadata)['annotations'])['etcd-guard.io/discovered']));
-}

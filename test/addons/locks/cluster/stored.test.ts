@@ -1,12 +1,12 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { parseLock } from '../../src/addons/locks/cluster/resource.ts';
-import { lockSpec } from '../../src/addons/locks/cluster/schema.ts';
-import { LockStatusReconciler } from '../../src/addons/locks/cluster/status-reconciler.ts';
-import { createLogger } from '../../src/telemetry/logger.ts';
-import { toRecord } from '../../src/text/json.ts';
-import { CONFIGURATION } from '../addons/locks/cluster/lock-objects.ts';
-import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
-import { listStored } from './fixtures.ts';
+import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
+import { lockSpec } from '../../../../src/addons/locks/cluster/schema.ts';
+import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
+import { createLogger } from '../../../../src/telemetry/logger.ts';
+import { toRecord } from '../../../../src/text/json.ts';
+import { CONFIGURATION } from './lock-objects.ts';
+import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
+import { listStored } from '../../../stored/fixtures.ts';
 
 describe.each(listStored('ExclusiveLock'))('the ExclusiveLock of $release', ({ name, object }) => {
   test('is read whole', () => {
