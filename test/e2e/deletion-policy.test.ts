@@ -379,7 +379,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
   test('stays through the off switch, and ends with helm uninstall', async () => {
     const etcd = await createEtcd();
     await expectRefused(etcd);
-    expect(await api.kubectl(...readOffSwitchArguments(true))).toMatchObject({ exitCode: 0 });
+    expect(await api.kubectl(...readOffSwitchArguments())).toMatchObject({ exitCode: 0 });
     // A deleted binding would still refuse for a second.
     await expect(api.admin.get(`${ADMISSION}/validatingadmissionpolicybindings/${POLICY}`)).resolves.toBeDefined();
     expect(await listRefused(etcd)).toEqual(KINDS);

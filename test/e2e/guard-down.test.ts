@@ -15,7 +15,6 @@ import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
-import { readBudgetVersion, readEvictionVersion, hasMatchConditions } from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 import { MEMBERS, OTHERS, buildPod, type Shape } from '../pods/shapes.ts';
 
@@ -24,13 +23,10 @@ const DOWN = 'failed calling webhook "pods.etcd-guard.io"';
 const MEMBER: Shape = { containers: [{ name: 'etcd', image: 'etcd' }] };
 
 let api: KubeApiserver;
-/** True if the server supports the match conditions that recognize etcd pods. */
-let hasEtcdFilter: boolean;
 let pods = 0;
 
 beforeAll(async () => {
   api = await startKubeApiserver();
-  hasEtcdFilter = await hasMatchConditions(api);
   await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
 });
 
@@ -65,18 +61,16 @@ async function canGo(name: string, options: object = { gracePeriodSeconds: 0 }):
   }
 }
 
-/** Applies the webhook configuration of this name, as the chart renders it for this server. */
+/** Applies the webhook configuration of this name, as the chart renders it. */
 async function applyWebhooks(name: string, ...flags: readonly string[]): Promise<void> {
-  const version = `--kube-version=${hasEtcdFilter ? '1.34.3' : '1.20.2'}`;
-  const all = ['template', join(ROOT, CHART), version, ...flags];
+  const all = ['template', join(ROOT, CHART), '--kube-version=1.34.3', ...flags];
   const { stdout } = await execa(await findHelmBinary(), all);
   await api.apply(findOnly(parseObjects(stdout), 'ValidatingWebhookConfiguration', name));
 }
 
 /** Returns the refusal of an eviction, or an empty string. */
 async function tryEviction(name: string): Promise<string> {
-  const apiVersion = await readEvictionVersion(api);
-  const body = { apiVersion, kind: 'Eviction', metadata: { name, namespace: 'default' } };
+  const body = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name, namespace: 'default' } };
   return api.admin.requestText('POST', `${PODS}/${name}/eviction`, body).then(() => '', String);
 }
 
@@ -96,14 +90,14 @@ describe("with the chart's defaults, while etcd-guard is down", () => {
   });
 
   test.each(OTHERS)('another pod can be deleted: %s', async (_name, shape) => {
-    expect(await canDelete(shape)).toBe(hasEtcdFilter);
+    expect(await canDelete(shape)).toBe(true);
   });
 
   test.each([
     ['one of 200 kB', ['x'.repeat(200_000)]],
     ['as many as a pod can have', Array.from({ length: 7 }, () => 'x'.repeat(200_000))],
   ])('a pod with long arguments can be deleted: %s', async (_name, args) => {
-    expect(await canDelete({ containers: [{ name: 'web', image: 'web', args }] })).toBe(hasEtcdFilter);
+    expect(await canDelete({ containers: [{ name: 'web', image: 'web', args }] })).toBe(true);
   });
 });
 
@@ -145,9 +139,8 @@ describe('evictions while etcd-guard is down', () => {
     const budgeted = await create({ ...MEMBER, labels: { app: 'kv' } });
     // A PodDisruptionBudget does not protect Pending pods.
     await api.admin.patch(`${PODS}/${budgeted}/status`, { status: { phase: 'Running' } });
-    const apiVersion = await readBudgetVersion(api);
     const spec = { minAvailable: 1, selector: { matchLabels: { app: 'kv' } } };
-    await api.apply({ apiVersion, kind: 'PodDisruptionBudget', metadata: { name: 'kv' }, spec });
+    await api.apply({ apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata: { name: 'kv' }, spec });
     await applyWebhooks('etcd-guard');
     await until('they wait', async () => (await tryEviction(free)).includes(DOWN));
     expect(await tryEviction(budgeted)).toContain(DOWN);
@@ -192,7 +185,7 @@ describe('in a namespace with exclusive locks, while etcd-guard is down', () => 
     const kubelet = await api.createClient({ user: 'system:node:a', groups: ['system:nodes'] });
     clients.push(kubelet);
     const ended = await kubelet.delete(pod, { gracePeriodSeconds: 0 }).then(() => '', String);
-    expect(ended === '').toBe(hasEtcdFilter);
+    expect(ended).toBe('');
   });
 });
 
@@ -214,9 +207,7 @@ describe('the off switch, while etcd-guard is down', () => {
   });
 
   afterAll(async () => {
-    if (hasEtcdFilter) {
-      await api.kubectl('delete', 'validatingadmissionpolicies,validatingadmissionpolicybindings', '--all');
-    }
+    await api.kubectl('delete', 'validatingadmissionpolicies,validatingadmissionpolicybindings', '--all');
     await directory?.remove();
   });
 
@@ -225,11 +216,11 @@ describe('the off switch, while etcd-guard is down', () => {
     ['the latest release', LATEST_RELEASE],
   ] as const)('lets pods be created and deleted again with all components of %s', async (_name, revision) => {
     const pod = await create(leader);
-    const parts = ['exclusiveLocks', 'injection', ...(hasEtcdFilter ? ['roleFloor', 'autoProtect'] : [])];
+    const parts = ['exclusiveLocks', 'injection', 'roleFloor', 'autoProtect'];
     const { stdout } = await execa(await findHelmBinary(), [
       'template',
       join(revision === null ? ROOT : await unpackDeploy(directory, revision), CHART),
-      `--kube-version=${hasEtcdFilter ? '1.34.3' : '1.20.2'}`,
+      '--kube-version=1.34.3',
       ...parts.map((part) => `--set=${part}.enabled=true`),
     ]);
     await api.apply(...parseObjects(stdout).filter(({ apiVersion }) => apiVersion.startsWith('admission')));
@@ -238,19 +229,19 @@ describe('the off switch, while etcd-guard is down', () => {
     await until('no pod can be made', async () => (await attempt()).includes('locks.etcd-guard.io'));
     await expect(api.admin.delete(`${PODS}/${pod}`, { dryRun: ['All'] })).rejects.toThrow('etcd-guard');
 
-    expect(await api.kubectl(...readOffSwitchArguments(hasEtcdFilter))).toMatchObject({
+    expect(await api.kubectl(...readOffSwitchArguments())).toMatchObject({
       exitCode: 0,
       stderr: '',
     });
 
     await until('pods can be made', async () => (await attempt()) === '');
     await until('the leader can be deleted', () => canGo(pod));
-    const kinds = hasEtcdFilter ? [...KINDS, 'ValidatingAdmissionPolicyBinding'] : KINDS;
+    const kinds = [...KINDS, 'ValidatingAdmissionPolicyBinding'];
     await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock-');
     const left = await api.kubectl('get', kinds.join(), '-o=jsonpath={.items[*].metadata.name}');
     // Deletion protection stays, if that version has it.
     expect(left.stdout.replace(' deletion-protection.etcd-guard.io', '')).toBe(
-      hasEtcdFilter ? 'auto-protect-guards.etcd-guard.io auto-protect-namespaces.etcd-guard.io' : '',
+      'auto-protect-guards.etcd-guard.io auto-protect-namespaces.etcd-guard.io',
     );
   });
 });
@@ -299,19 +290,19 @@ describeNightly('an upgrade keeps protecting a selected pod that does not look l
     await until('it is protected', async () => !(await canGo(hidden, dryRun)));
 
     const notes = await helm('upgrade', 'etcd-guard', join(ROOT, CHART), '--reset-values');
-    expect(notes.includes(`don't look like etcd: default/${hidden}\n`)).toBe(hasEtcdFilter);
+    expect(notes).toContain(`don't look like etcd: default/${hidden}\n`);
     await waitForWebhookChanges();
     expect(await canGo(hidden, dryRun)).toBe(false);
 
     // A user who forces the upgrade is told which pods are unprotected, and how to fix that.
-    await helm('upgrade', 'etcd-guard', join(ROOT, CHART), `--set=webhook.etcdOnly=${hasEtcdFilter}`);
+    await helm('upgrade', 'etcd-guard', join(ROOT, CHART), '--set=webhook.etcdOnly=true');
     const [command = ''] = /kubectl label pod [^,]*=etcd/.exec(await readStatus()) ?? [];
-    expect(command !== '').toBe(hasEtcdFilter);
-    if (hasEtcdFilter) await api.kubectl(...command.split(' ').slice(1));
+    expect(command).not.toBe('');
+    await api.kubectl(...command.split(' ').slice(1));
     expect(await readStatus()).not.toContain('kubectl label pod');
     expect(await helm('upgrade', 'etcd-guard', join(ROOT, CHART))).not.toContain("don't look");
     await waitForWebhookChanges();
-    expect(await canDelete({ containers: [{ name: 'web', image: 'web' }] })).toBe(hasEtcdFilter);
+    expect(await canDelete({ containers: [{ name: 'web', image: 'web' }] })).toBe(true);
     expect(await canGo(hidden, dryRun)).toBe(false);
     await api.kubectl('label', 'pod', hidden, 'etcd-guard.io/runs-');
     await helm('uninstall', 'etcd-guard');

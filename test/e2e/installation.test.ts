@@ -24,7 +24,6 @@ import { InstalledGuard } from '../harness/installations/installed-guard.ts';
 import { casesOnce, testOnce } from '../harness/runner/once.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { ReviewStream } from '../harness/guard/review-stream.ts';
-import { hasCel, hasMatchConditions } from '../harness/kubernetes/server-abilities.ts';
 import { until } from '../harness/processes/until.ts';
 
 const [kubectl, helm] = await Promise.all([findCurrentKubectl(), findHelmBinary()]);
@@ -50,8 +49,6 @@ describe('an installation', () => {
   let cluster: InstalledGuard;
   let etcd: GuardedEtcd;
   let directory: TemporaryDirectory;
-  /** The folder below deploy/ that fits this API server's version. */
-  let folder: string;
   /** Manifests for `kubectl apply -f`: those of the latest release, and today's. */
   let manifests: Readonly<Record<'released' | 'current', string>>;
   /** The programs that the node has, by the tag of their image. */
@@ -66,13 +63,12 @@ describe('an installation', () => {
     await cluster.api.admin.patch('/api/v1/namespaces/default', {
       metadata: { labels: PROTECTED },
     });
-    folder = (await hasCel(cluster.api)) ? 'webhook' : 'overlays/webhook/legacy';
     await mkdir(join(directory.path, 'released'));
     await unpackEarlierTree(LATEST_RELEASE, 'deploy', join(directory.path, 'released'));
-    const earlier = await renderText(kubectl, join(directory.path, 'released/deploy', folder));
+    const earlier = await renderText(kubectl, join(directory.path, 'released/deploy/webhook'));
     manifests = {
       released: earlier.replace(/(image: etcd-guard):\S+/, '$1:released'),
-      current: await renderText(kubectl, join(DEPLOY, folder)),
+      current: await renderText(kubectl, join(DEPLOY, 'webhook')),
     };
     await apply(manifests.released);
     await cluster.waitForRollout();
@@ -323,7 +319,7 @@ describe('an installation', () => {
     test.each(casesOnce(['host-network', 'openshift']))(
       'loses nothing when the component %s is added and removed',
       async (component) => {
-        const objects = await renderTogether(kubectl, [folder], [`webhook/components/${component}`]);
+        const objects = await renderTogether(kubectl, ['webhook'], [`webhook/components/${component}`]);
         const changed = objects.map((object) => stringify(object)).join('---\n');
         const faults = await findFaults(async () => {
           for (const text of [changed, manifests.current]) {
@@ -359,7 +355,7 @@ describe('an installation', () => {
       'from manifests runs a new build of the same version after the documented upgrade',
       async () => {
         const tag = await buildImage();
-        const values = { BASE: `deploy/${folder}`, DIRECTORY: 'local' };
+        const values = { BASE: 'deploy/webhook', DIRECTORY: 'local' };
         await paste(`tag=${tag}\n${readBlock('docs/install/upgrading.md:write-kustomization', values)}`);
         expect(await findFaults(() => paste(readBlock('docs/install/upgrading.md:apply', values)))).toEqual([]);
         expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
@@ -371,8 +367,7 @@ describe('an installation', () => {
       'from manifests is uninstalled as documented without a failed webhook call',
       async () => {
         const undecidedOnes = await findUndecided(async () => {
-          const args = readOffSwitchArguments(await hasMatchConditions(cluster.api));
-          const off = await cluster.api.kubectl(...args);
+          const off = await cluster.api.kubectl(...readOffSwitchArguments());
           expect(off.stdout).toContain('"etcd-guard" deleted');
           await cluster.api.kubectlWith(manifests.current, 'delete', '--ignore-not-found', '-f', '-');
         });

@@ -326,7 +326,7 @@ describe('the protected etcd of an operator', () => {
     await admin.delete(`${MEMBERS}/${absent}`);
     expect(await tryToDelete(claim, collector)).toContain('not known to be removed from etcd');
 
-    expect(await cluster.api.kubectl(...readOffSwitchArguments(true))).toMatchObject({ exitCode: 0 });
+    expect(await cluster.api.kubectl(...readOffSwitchArguments())).toMatchObject({ exitCode: 0 });
     await expect.poll(async () => tryToDelete(`${PODS}/${await etcd.findLeader()}`), POLL).toBe('allowed');
     expect(await tryToDelete(claim, collector).finally(() => collector.close())).toContain('deletion protection');
     expect(await listNames(CLAIMS, name)).toHaveLength(3);

@@ -25,7 +25,6 @@ describe('the components client-certificate and metrics-auth, rendered', () => {
     ['webhook', COMPONENTS],
     ['webhook', [...COMPONENTS].toReversed()],
     ['webhook', [...COMPONENTS, 'host-network', 'role-floor', 'injection', 'exclusive-locks']],
-    ['overlays/webhook/legacy', COMPONENTS],
   ])('can be combined on %s with %j', async (base, components) => {
     const objects = await renderComponents(base, components);
     expect(listVolumes(objects)).toEqual(['client-ca', 'metrics-tls', 'metrics-token']);

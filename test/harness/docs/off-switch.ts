@@ -5,9 +5,7 @@ export function readOffSwitch(): string {
   return readBlock('docs/operate/guard-down.md:switch-off').trim();
 }
 
-/** Returns kubectl's arguments for the off switch. A server without admission policies gets all but the last. */
-export function readOffSwitchArguments(hasPolicies: boolean): readonly string[] {
-  return readOffSwitch()
-    .split(' ')
-    .slice(1, hasPolicies ? undefined : -1);
+/** Returns kubectl's arguments for the off switch. */
+export function readOffSwitchArguments(): readonly string[] {
+  return readOffSwitch().split(' ').slice(1);
 }
