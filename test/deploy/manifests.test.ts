@@ -10,7 +10,15 @@ import { parseWebhookScope, findNamespaceGap } from '../../src/kubernetes/guards
 import { parseConfig } from '../../src/cli/options.ts';
 import { PROTECTED, webhookConfiguration, WEBHOOK } from '../harness/guard/admission-webhook.ts';
 import { readContainerEnvironment } from '../harness/processes/container-environment.ts';
-import { deployFiles, readKustomization, listKustomizations, findOnly, readOwnObjects, ROOT } from './manifests.ts';
+import {
+  deployFiles,
+  readKustomization,
+  listKustomizations,
+  findOnly,
+  parseObjects,
+  readOwnObjects,
+  ROOT,
+} from './manifests.ts';
 import { parseBytes, workload } from './pods.ts';
 
 const readText = (name: string): string => readFileSync(join(ROOT, name), 'utf8');
@@ -62,12 +70,12 @@ describe('the deploy folder', () => {
     expect(components.map((path) => kinds.get(path))).toEqual(components.map(() => 'Component'));
   });
 
-  test.each([
-    ['webhook', 'webhook/40-deployment.yaml'],
-    ['etcd', 'etcd/30-statefulset.yaml'],
-  ])('%s sets its image tag only in its kustomization', (path, file) => {
+  test('sets the image tag of etcd only in its kustomization', () => {
+    expect(etcd.container.image).toBe(readKustomization('etcd').images[0]?.name);
+  });
+
+  test.each(['webhook', 'etcd'])('has the same image tag in %s and in the component private-registry', (path) => {
     const [image] = readKustomization(path).images;
-    expect(readText(`deploy/${file}`)).toMatch(new RegExp(`image: ${image?.name}\\n`));
     const replaced = readKustomization('components/private-registry').images.find(({ name }) => name === image?.name);
     expect(replaced?.newTag).toBe(image?.newTag);
   });
@@ -210,15 +218,16 @@ describe('the objects that refer to etcd-guard', () => {
 
 describe('the webhook configuration', () => {
   const configuration = findOnly(guardObjects, 'ValidatingWebhookConfiguration');
-  const [shipped, ofStatefulSets, ofClaims, advice, ...automatic] = z
+  const [shipped, ofStatefulSets, ofClaims, advice, ...others] = z
     .object({ webhooks: z.tuple([webhook, webhook, webhook, webhook], webhook) })
     .parse(configuration).webhooks;
   const [tested] = webhooksSchema.parse(webhookConfiguration(8443, 'pem')).webhooks;
 
-  test('matches the one that the tests register, except for its address and namespace selector', () => {
+  test('matches the one that the tests register, except for its address, namespaces and conditions', () => {
     const { clientConfig, namespaceSelector, matchPolicy, ...rest } = shipped;
     expect(rest).toEqual({
       ...tested,
+      matchConditions: expect.any(Array),
       clientConfig: undefined,
       namespaceSelector: undefined,
     });
@@ -243,27 +252,28 @@ describe('the webhook configuration', () => {
     expect(clientConfig).toMatchObject({ service: { path: PATHS.statefulSets } });
   });
 
-  test('reviews PVCs in the same namespaces, and allows their deletion while etcd-guard is down', () => {
+  test('reviews PVCs in the same namespaces, and fails closed for those of etcd', () => {
     expect(ofClaims).toMatchObject({
       clientConfig: { service: { path: PATHS.claims } },
       namespaceSelector: shipped.namespaceSelector,
       rules: [{ operations: ['DELETE'], resources: ['persistentvolumeclaims'] }],
-      failurePolicy: 'Ignore',
+      matchConditions: [{ name: 'waits-for-guard' }],
+      failurePolicy: 'Fail',
     });
   });
 
-  test('has the same webhooks for namespaces labelled auto, and they fail open', () => {
+  test('has the same webhooks for namespaces labelled auto, apart from their conditions', () => {
     const [own = {}] = z
       .object({ matchExpressions: z.array(webhook) })
       .parse(shipped['namespaceSelector'])
       .matchExpressions.slice(1);
     const isAuto = { key: 'etcd-guard.io/protect', operator: 'In', values: ['auto'] };
-    expect(automatic).toEqual(
+    expect(others.slice(0, 3)).toEqual(
       [shipped, ofStatefulSets, ofClaims].map((one) => ({
         ...one,
         name: String(one['name']).replace('.', '.auto.'),
         namespaceSelector: { matchExpressions: [isAuto, own] },
-        failurePolicy: 'Ignore',
+        matchConditions: expect.any(Array),
       })),
     );
   });
@@ -296,7 +306,10 @@ describe('the webhook configuration', () => {
 
   test("never covers etcd-guard's own namespace", () => {
     const { name, labels } = findOnly(guardObjects, 'Namespace').metadata;
-    expect(labels).toMatchObject({ 'kubernetes.io/metadata.name': name });
+    const exclusion = { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: [name] };
+    for (const { namespaceSelector } of [shipped, ofStatefulSets, ofClaims, ...others]) {
+      expect(namespaceSelector).toEqual({ matchExpressions: expect.arrayContaining([exclusion]) });
+    }
     expect(labels).not.toHaveProperty('etcd-guard.io/protect');
   });
 });
@@ -492,11 +505,12 @@ describe('the operating guide', () => {
     }),
   );
 
-  test('gives a reason for each granted permission, and lists no others', () => {
-    const bound = guardObjects
+  test('gives a reason for each permission of 20-rbac.yaml, and lists no others', () => {
+    const objects = parseObjects(readText('deploy/webhook/20-rbac.yaml'));
+    const bound = objects
       .filter(({ kind }) => kind.endsWith('RoleBinding'))
       .map(({ roleRef }) => roleSchema.parse(roleRef));
-    const granted = guardObjects
+    const granted = objects
       .filter(({ kind, metadata: { name } }) => bound.some((role) => role.kind === kind && role.name === name))
       .flatMap(({ rules, metadata }) =>
         rulesSchema.parse(rules).flatMap(({ apiGroups: [group], resources, resourceNames, verbs }) =>

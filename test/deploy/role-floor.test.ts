@@ -57,7 +57,7 @@ describe('the component role-floor', () => {
     expect(patch).toMatchObject([
       [{ op: 'test' }, { op: 'add', path: '/spec/template/spec/containers/0/args/-', value: '--role-labels' }],
     ]);
-    const [deployment] = await readDocuments(`${WEBHOOK}40-deployment.yaml`);
+    const shipped = await readDocuments(`${WEBHOOK}40-deployment.yaml`);
     const { spec } = z
       .object({
         metadata: z.object({ name: z.literal('etcd-guard') }),
@@ -69,7 +69,7 @@ describe('the component role-floor', () => {
           }),
         }),
       })
-      .parse(deployment);
+      .parse(shipped.find((one) => getKind(one) === 'Deployment'));
     expect(spec.template.spec.containers[0]).toMatchObject({ name: 'etcd-guard' });
   });
 

@@ -53,7 +53,7 @@ async function runQuery(events: readonly object[]): Promise<string> {
 }
 
 test.each([
-  ['the recommended installation', []],
+  ['the default installation', []],
   ['the optional webhooks for pods', ['--set=restarts.enabled=true', '--set=webhook.evictionFailurePolicy=Ignore']],
 ])(
   'the audit query of docs/reference/observability.md finds all decisions about pods, PVCs and StatefulSets with %s',

@@ -11,14 +11,6 @@ import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/pr
 const kubectl = await findCurrentKubectl();
 const readText = (file: string): string => readFileSync(join(DEPLOY, file), 'utf8');
 
-/** Maps a component to the components that it requires. */
-const ADDS_TO: Readonly<Record<string, readonly string[]>> = {
-  'webhook/components/etcd-only': ['webhook/components/match-conditions'],
-  'webhook/components/fail-for-etcd': ['webhook/components/match-conditions'],
-  'webhook/components/auto-protect-deletion-protection': ['webhook/components/deletion-protection'],
-  'webhook/components/exclusive-locks-conditions': ['webhook/components/exclusive-locks'],
-};
-
 describe('the schema check of the deploy folder', () => {
   /** Each object that any kustomization renders, once; overlays have many in common. */
   let objects: readonly Manifest[];
@@ -44,8 +36,7 @@ describe('the schema check of the deploy folder', () => {
     const found = listKustomizations().find((one) => one.path === path);
     if (found?.kind === 'Kustomization') return render(kubectl, join(directory.path, 'deploy', path));
     const base = path.startsWith('etcd') ? 'etcd' : 'webhook';
-    const components = [...(ADDS_TO[path] ?? []), path].map((name) => `deploy/${name}`);
-    const both = { resources: [`deploy/${base}`], components };
+    const both = { resources: [`deploy/${base}`], components: [`deploy/${path}`] };
     await writeFile(join(directory.path, 'kustomization.yaml'), stringify(both));
     return render(kubectl, directory.path);
   }

@@ -13,10 +13,8 @@ import { countCases } from '../../fuzz/random.ts';
 
 const webhookSchema = z.object({ matchConditions: z.array(z.object({ name: z.string(), expression: z.string() })) });
 const [{ matchConditions: conditions }] = z
-  .object({ webhooks: z.tuple([webhookSchema]) })
-  .parse(
-    parse(readFileSync(join(DEPLOY, 'webhook/components/exclusive-locks-conditions/conditions.yaml'), 'utf8')),
-  ).webhooks;
+  .object({ webhooks: z.tuple([webhookSchema], z.unknown()) })
+  .parse(parse(readFileSync(join(DEPLOY, 'webhook/components/exclusive-locks/webhook.yaml'), 'utf8'))).webhooks;
 
 const SYSTEM = 'system:serviceaccount:kube-system:';
 const CONTROLLERS = [

@@ -10,6 +10,9 @@
 - op: test
   path: /webhooks/9/name
   value: other-pods.etcd-guard.io
+- op: test
+  path: /webhooks/9/rules/1/resources/0
+  value: pods/eviction
 - op: remove
   path: /webhooks/9/rules/1
 - op: add
