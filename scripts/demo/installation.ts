@@ -1,17 +1,16 @@
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
-import { PROTECTED } from '../../test/harness/guard/admission-webhook.ts';
+import { DEPLOY, findOnly, readKustomization, readOwnObjects } from '../../test/deploy/manifests.ts';
+import { workload } from '../../test/deploy/pods.ts';
+import { GUARD_USER, readShippedWebhooks } from '../../test/harness/installations/guarded-cluster.ts';
 import type { KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
 import type { Guard } from './guard.ts';
 
-const DEPLOY = fileURLToPath(new URL('../../deploy/', import.meta.url));
-const RESOURCES = ['webhook/10-crd.yaml', 'webhook/20-rbac.yaml'];
-const POLICY = 'webhook/80-deletion-protection.yaml';
 const CRD = 'etcdguards.etcd-guard.io';
-
-/** The user in the shipped ClusterRoleBinding. */
-const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
+/** These are installed on their own: the CRD first, and the webhooks once the replicas run. */
+const INSTALLED_SEPARATELY = new Set(['CustomResourceDefinition', 'ValidatingWebhookConfiguration']);
+/** The demo's replicas share one machine, and stop at once. */
+const SET_BY_THE_DEMO = /^(?:serve$|--(?:listen|metrics-listen|shutdown-delay)=)/;
 
 /** `1.31.2` */
 export async function readVersion({ admin }: KubeApiserver): Promise<string> {
@@ -20,41 +19,24 @@ export async function readVersion({ admin }: KubeApiserver): Promise<string> {
   return gitVersion.replaceAll(/^v|-.*$/g, '');
 }
 
-/** Installs the CRD, the admission policy and the shipped RBAC. Returns a kubeconfig with exactly those permissions. */
-export async function install(api: KubeApiserver): Promise<string> {
+/** Installs the objects of deploy/, except for the webhooks. Returns the arguments of `serve` for a replica. */
+export async function install(api: KubeApiserver): Promise<readonly string[]> {
   const version = await readVersion(api);
   if (Number(version.split('.')[1]) < 30) {
     throw new Error(`etcd-guard needs Kubernetes 1.30 or newer, but KUBEBUILDER_ASSETS has ${version}`);
   }
-  await kubectl(api, 'apply', ...RESOURCES.map((file) => `--filename=${join(DEPLOY, file)}`));
+  await kubectl(api, 'apply', '-f', join(DEPLOY, 'webhook/10-crd.yaml'));
   await kubectl(api, 'wait', '--for=condition=Established', `crd/${CRD}`, '--timeout=20s');
-  await kubectl(api, 'apply', '-f', join(DEPLOY, POLICY));
-  return api.writeKubeconfig({ user: GUARD_USER });
+  const objects = readOwnObjects(readKustomization('webhook'));
+  await api.apply(...objects.filter(({ kind }) => !INSTALLED_SEPARATELY.has(kind)));
+  const { args } = workload(findOnly(objects, 'Deployment')).container;
+  const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
+  return [...args.filter((arg) => !SET_BY_THE_DEMO.test(arg)), `--kubeconfig=${kubeconfig}`];
 }
 
-/** Returns the configuration by which the API server asks this guard about claims. */
-export function buildClaimsWebhook({ url, ca }: Guard): unknown {
-  const rule = {
-    apiGroups: [''],
-    apiVersions: ['v1'],
-    operations: ['DELETE'],
-    resources: ['persistentvolumeclaims'],
-  };
-  return {
-    apiVersion: 'admissionregistration.k8s.io/v1',
-    kind: 'ValidatingWebhookConfiguration',
-    metadata: { name: 'etcd-guard-claims' },
-    webhooks: [
-      {
-        name: 'claims.etcd-guard.io',
-        clientConfig: { url: `${url}/claims`, caBundle: Buffer.from(`${ca}\n`).toString('base64') },
-        rules: [rule],
-        namespaceSelector: { matchLabels: PROTECTED },
-        admissionReviewVersions: ['v1'],
-        sideEffects: 'NoneOnDryRun',
-      },
-    ],
-  };
+/** Installs the webhooks of deploy/, with the address of these replicas in place of the Service. */
+export async function registerWebhooks(api: KubeApiserver, { url, ca }: Guard): Promise<void> {
+  await api.apply(await readShippedWebhooks('60-webhook.yaml', Number(new URL(url).port), ca));
 }
 
 async function kubectl(api: KubeApiserver, ...args: readonly string[]): Promise<void> {

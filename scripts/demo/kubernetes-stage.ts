@@ -4,7 +4,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import { formatBreakGlassArguments, SHELL_EXPIRY } from '../../src/decision/rules/break-glass.ts';
-import { webhookConfiguration } from '../../test/harness/guard/admission-webhook.ts';
 import { bindClaim, getClaimName, CLAIMS } from '../../test/harness/kubernetes/claims.ts';
 import type { EtcdCluster } from '../../test/harness/etcd/etcd-cluster.ts';
 import { claim, etcdPod, createMemberRunner } from '../../test/harness/workloads/etcd-pods.ts';
@@ -14,7 +13,7 @@ import { startKubelet, type Kubelet } from '../../test/harness/kubernetes/kubele
 import { until } from '../../test/harness/processes/until.ts';
 import { buildPatchCommand, showDeletionProtection } from './deletion-protection.ts';
 import { Guard } from './guard.ts';
-import { buildClaimsWebhook, install } from './installation.ts';
+import { install, registerWebhooks } from './installation.ts';
 import { printChapter, check, printRemark } from './narration.ts';
 import type { Command, CommandOutcome, Shell } from './shell.ts';
 import type { Attempt, Pods, Presence, Stage, Suggestion } from './stage.ts';
@@ -54,13 +53,7 @@ export class KubernetesStage implements Stage {
 
   static async start(parts: Parts): Promise<KubernetesStage> {
     const { api, etcd, directory } = parts;
-    const kubeconfig = await install(api);
-    const guard = await Guard.start({
-      directory,
-      args: [`--kubeconfig=${kubeconfig}`],
-      replicas: 2,
-      namespace: 'etcd-guard',
-    });
+    const guard = await Guard.start({ directory, args: await install(api), replicas: 2, namespace: 'etcd-guard' });
     const run = createMemberRunner(etcd);
     const kubelets = await Promise.all(
       etcd.members.map(({ name }) => startKubelet({ api, nodeName: getNode(name), run })),
@@ -73,8 +66,8 @@ export class KubernetesStage implements Stage {
       await writeFile(join(directory, `${name}.yaml`), stringify(manifests[index]));
     }
     await writeFile(join(directory, GUARD_FILE), guardManifest(etcd));
-    const { port } = new URL(guard.url);
-    await api.apply(...manifests, webhookConfiguration(Number(port), guard.ca), buildClaimsWebhook(guard));
+    await api.apply(...manifests);
+    await registerWebhooks(api, guard);
     const stage = new KubernetesStage(parts, guard, kubelets);
     for (const { name } of etcd.members) await stage.#waitUntilReady(name);
     return stage;
@@ -83,6 +76,7 @@ export class KubernetesStage implements Stage {
   async protect(): Promise<void> {
     const { etcd } = this.#parts;
     printChapter('One label and one object protect an etcd cluster');
+    printRemark("Auto-protect adds both for a StatefulSet or an operator's pods. The demo's pods have no controller.");
     await this.#runOrFail('kubectl', 'label', 'namespace', 'default', 'etcd-guard.io/protect=enabled');
     await this.#runOrFail('cat', GUARD_FILE);
     await this.#runOrFail('kubectl', 'apply', '-f', GUARD_FILE);
