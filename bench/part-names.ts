@@ -4,7 +4,7 @@ export const PARTS = {
   startup: 'how soon it is ready',
   one: 'latency at one connection, and the cost of a start script',
   load: 'rate and latency at 1, 32 and 256 connections',
-  apiserver: "deletions, evictions and a node's drain in the recommended installation",
+  apiserver: "deletions, evictions and a node's drain in the default installation",
   overload: 'evictions and deletions in up to 300 etcd clusters at once, at a replica that is short of CPU',
   hang: 'reviews while one of five members hangs',
   crowd: 'reviews of hundreds of etcd clusters at once',

@@ -27,6 +27,7 @@ kubectl=(kubectl)
 setup_node
 version="$(jq -r .version "$root/package.json")"
 latest_commit="$(node -p 'require(process.argv[1]).LATEST_RELEASE' "$root/test/harness/programs/releases.ts")"
+latest_values="$(node -p 'require(process.argv[1]).LATEST_RELEASE_VALUES' "$root/test/harness/programs/releases.ts")"
 latest_version="$(git -C "$root" show "$latest_commit:package.json" | jq -r .version)"
 home=https://git.example.com/owner/etcd-guard
 source_url="$home/blob/v$version"
@@ -71,7 +72,7 @@ install_plugin() {
 
 # --- checks ---
 
-# follow BLOCK [CHART]: runs a block of docs/dev/releasing.md, with a file in place of the chart's address.
+# follow BLOCK [CHART]: runs a block of docs/dev/releasing.md, with a file and its flags in place of the chart's address.
 follow() {
   local block
   block="$(sed -n "/^\`\`\`sh $1\$/,/^\`\`\`\$/{/^\`\`\`/!p;}" "$root/docs/dev/releasing.md" |
@@ -148,7 +149,7 @@ install_etcd() {
 
 upgrade_and_roll_back() {
   story_announce "the upgrade from $latest_version, and its rollback, lose nothing"
-  follow install "$scratch/latest/deploy/chart"
+  follow install "$scratch/latest/deploy/chart --set $latest_values"
   install_etcd
   check_protected "$latest_version"
   story_until 'the record of volumes' has_recorded_volumes

@@ -177,7 +177,7 @@ replace_guard() {
     earlier="${earlier:-not known}"
   fi
   before="$(list_running_images)"
-  story_install_guard deploy/webhook
+  story_install_guard deploy
   if [ -n "$earlier" ]; then
     story_run rollout restart -n etcd-guard deployment/etcd-guard
     story_wait_for_guard

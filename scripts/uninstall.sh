@@ -103,7 +103,7 @@ fi
 # Injection (deploy/webhook/components/injection), if it is installed.
 remove 'the mutating webhook configuration' mutatingwebhookconfiguration etcd-guard-injection --ignore-not-found
 
-# Deletion protection and the fallback policy (deploy/webhook/components/role-floor), if they are installed.
+# Deletion protection, and the fallback policy (deploy/webhook/components/role-floor) if it is installed.
 # They go before the CRD: without it the first of them would refuse to delete labelled namespaces and their PVCs.
 for type in validatingadmissionpolicybinding validatingadmissionpolicy; do
   remove "the $type" "$type" --ignore-not-found \

@@ -237,7 +237,7 @@ jobs:
           {
             printf '```\nhelm install etcd-guard oci://%s/charts/etcd-guard --version %s -n etcd-guard --create-namespace --wait\n```\n\n' \
               "${IMAGE%@*}" "$VERSION"
-            printf 'or, to protect each etcd by hand:\n\n```\nkubectl apply -f %s/releases/download/%s/install.yaml\n```\n\n' "$home" "$GITHUB_REF_NAME"
+            printf 'or, without Helm:\n\n```\nkubectl apply -f %s/releases/download/%s/install.yaml\n```\n\n' "$home" "$GITHUB_REF_NAME"
             printf 'Image: `%s`. [How to check who built it](%s/blob/%s/docs/dev/releasing.md#checking-a-release)\n' \
               "$IMAGE" "$home" "$GITHUB_REF_NAME"
           } >notes.md

@@ -1,11 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ApiProxy } from '../../test/chaos/data/api-proxy.ts';
-import {
-  DELETION_PROTECTION,
-  FAIL_FOR_ETCD,
-  installChart,
-  startChartReplica,
-} from '../../test/harness/installations/auto-protected.ts';
+import { installChart, startChartReplica } from '../../test/harness/installations/auto-protected.ts';
 import { startEtcdCluster, type EtcdCluster } from '../../test/harness/etcd/etcd-cluster.ts';
 import { GUARD_USER } from '../../test/harness/installations/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
@@ -54,7 +49,7 @@ export class Installation {
     this.#network = parts.network;
   }
 
-  /** Starts an installation with these additional chart values and no replica, and stops it after the work. */
+  /** Starts an installation with these chart values and no replica, and stops it after the work. */
   static async use<T>(values: readonly string[], work: (one: Installation) => Promise<T>): Promise<T> {
     const stops: (() => Promise<unknown>)[] = [];
     try {
@@ -66,7 +61,7 @@ export class Installation {
       stops.push(() => etcd.stop());
       const installation = new Installation({ api, etcd, network });
       stops.push(() => installation.#stopReplicas());
-      await installChart(api, [FAIL_FOR_ETCD, DELETION_PROTECTION, ...values]);
+      await installChart(api, values);
       return await work(installation);
     } finally {
       for (const stop of stops.toReversed()) await stop();

@@ -1,11 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { z } from 'zod';
-import {
-  DELETION_PROTECTION,
-  FAIL_FOR_ETCD,
-  installChart,
-  startChartReplica,
-} from '../../test/harness/installations/auto-protected.ts';
+import { installChart, startChartReplica } from '../../test/harness/installations/auto-protected.ts';
 import { CLAIM_PROTECTION, getClaimName } from '../../test/harness/kubernetes/claims.ts';
 import { GUARD_USER } from '../../test/harness/installations/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
@@ -67,8 +62,7 @@ export interface Etcd {
 }
 
 /**
- * An API server with real controllers, stand-ins for scheduler and kubelets, and the recommended installation of the
- * guard.
+ * An API server with real controllers, stand-ins for scheduler and kubelets, and the default installation.
  */
 export class BenchCluster {
   readonly #api: KubeApiserver;
@@ -103,10 +97,7 @@ export class BenchCluster {
       stops.push(() => network.close());
       const api = await startKubeApiserver({ args: [...network.args, ...buildTolerationArgs(TOLERATION_SECONDS)] });
       stops.push(() => api.stop());
-      await Promise.all([
-        installChart(api, [FAIL_FOR_ETCD, DELETION_PROTECTION]),
-        api.startControllerManager(CONTROLLERS, CONTROLLER_ARGS),
-      ]);
+      await Promise.all([installChart(api), api.startControllerManager(CONTROLLERS, CONTROLLER_ARGS)]);
       const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
       const replicaPids: number[] = [];
       while (network.endpoints.size < REPLICAS) {

@@ -6,7 +6,7 @@ import { createNamespaces, WITH_ETCD } from '../apiserver/namespaces.ts';
 import type { Bench } from '../bench.ts';
 import { buildFailedRow, type PartResult } from '../result.ts';
 
-/** Deletions and evictions in the recommended installation. Everything is free to run on any processor. */
+/** Deletions and evictions in the default installation. Everything is free to run on any processor. */
 export async function measureApiserver(bench: Bench): Promise<PartResult> {
   const { current } = await bench.getPrograms();
   bench.reportProgress('starting an API server');

@@ -47,7 +47,7 @@ export async function measureOverload(bench: Bench): Promise<PartResult> {
   };
 }
 
-/** Evicts a follower of each of many etcd clusters at once, in the recommended installation. */
+/** Evicts a follower of each of many etcd clusters at once, in the default installation. */
 async function measureEvictions(bench: Bench) {
   const { current } = await bench.getPrograms();
   const millicores = readCpuRequestMillicores();

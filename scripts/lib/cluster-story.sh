@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A walkthrough of deploy/webhook and deploy/etcd on any cluster: install both, see denied and allowed requests, and
+# A walkthrough of deploy and deploy/etcd on any cluster: install both, see denied and allowed requests, and
 # query the denials in Prometheus. Every step prints its kubectl commands, checks the outcome, and exits with code 1 if
 # that is wrong. Sourced; the caller sets
 #
@@ -13,7 +13,7 @@
 #   kubectl=(kubectl --context my-cluster)
 #   . scripts/lib/cluster-story.sh
 #   story_require_kubernetes
-#   story_install_guard deploy/webhook              # or a folder of yours, such as an overlay with your registry
+#   story_install_guard deploy                      # or a folder of yours, such as an overlay with your registry
 #   story_wait_for_guard
 #   story_install_etcd deploy/etcd
 #   story_tell
@@ -214,7 +214,7 @@ story_wait_until_back() {
 
 # --- installing ---
 
-# story_install_guard FOLDER: relative to the repository, such as deploy/webhook.
+# story_install_guard FOLDER: relative to the repository, such as deploy.
 story_install_guard() {
   story_announce 'Install etcd-guard'
   (cd "$root" && story_run apply -k "$1") || exit 1

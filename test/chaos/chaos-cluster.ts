@@ -23,7 +23,7 @@ import { Replicas } from './replicas.ts';
 const GUARDS = `/apis/etcd-guard.io/v1alpha1/namespaces/${NAMESPACE}/etcdguards`;
 const REPLICAS = 2;
 /** Webhooks whose reviews are checked. */
-const JUDGED: ReadonlySet<string> = new Set(['pods.etcd-guard.io', 'claims.etcd-guard.io']);
+const JUDGED = /^(?:other-)?(?:pods|claims)\.etcd-guard\.io$/;
 const READ_LOGS_MS = 40;
 
 export interface ChaosClusterOptions {
@@ -106,7 +106,7 @@ export class ChaosCluster {
       getUid: (pod) => pods.find(pod)?.metadata.uid ?? '',
     });
     const { webhooks, ...shipped } = await readShippedWebhooks('60-webhook.yaml', proxy.port, proxy.ca);
-    await api.apply({ ...shipped, webhooks: webhooks.filter(({ name }) => JUDGED.has(name)) });
+    await api.apply({ ...shipped, webhooks: webhooks.filter(({ name }) => JUDGED.test(name)) });
     const clients = new EtcdClients();
     const membership = new Membership({ members, history, pods, clients, getSpare: addMember });
     const chaosCluster = new ChaosCluster({

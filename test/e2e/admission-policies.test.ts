@@ -40,12 +40,7 @@ describe('while etcd-guard is not running', () => {
   let objects: readonly Manifest[];
 
   beforeAll(async () => {
-    const components = ['match-conditions', 'role-floor'];
-    objects = await renderTogether(
-      await findCurrentKubectl(),
-      ['webhook'],
-      components.map((name) => `webhook/components/${name}`),
-    );
+    objects = await renderTogether(await findCurrentKubectl(), ['webhook'], ['webhook/components/role-floor']);
     api = await startKubeApiserver();
     controller = await api.createClient({ user: CONTROLLER, groups: ['system:masters'] });
     await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { getField, toRecord } from '../../src/text/json.ts';
-import { DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
 import { runCommand } from '../harness/guard/command-line.ts';
 import { PROMISE } from '../harness/guard/promises.ts';
 import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
@@ -13,7 +12,7 @@ import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/pr
 import { until } from '../harness/processes/until.ts';
 import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 
-// One table of requests runs against the recommended installation: enforcing, in audit mode, and in audit mode while
+// One table of requests runs against the default installation: enforcing, in audit mode, and in audit mode while
 // etcd-guard is stopped. Each request gets a new namespace, whose pods point to one real etcd that etcd-0 leads.
 
 interface Row {
@@ -179,7 +178,7 @@ const STATEMENTS: readonly (readonly [RegExp, (namespace: string, name: string) 
   [/transfers no leadership/, async () => (await upgraded.etcd.waitForLeader()).name === 'etcd-0'],
 ];
 
-const VALUES = [DELETION_PROTECTION, 'restarts.enabled=true', 'exclusiveLocks.enabled=true'];
+const VALUES = ['restarts.enabled=true', 'exclusiveLocks.enabled=true'];
 const AUDIT_POLICY = {
   apiVersion: 'audit.k8s.io/v1',
   kind: 'Policy',

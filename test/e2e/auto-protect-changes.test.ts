@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { AutoProtected, DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
+import { AutoProtected, NO_DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
 import {
   LASTING_LEADER,
   startEtcdCluster,
@@ -48,7 +48,8 @@ async function startOwnEtcd(options?: EtcdClusterOptions): Promise<EtcdCluster> 
 }
 
 beforeAll(async () => {
-  cluster = await AutoProtected.start(inject('program'));
+  // Most tests delete an EtcdGuard or its PVCs. The last ones turn deletion protection on.
+  cluster = await AutoProtected.start(inject('program'), { values: [NO_DELETION_PROTECTION] });
   ({ admin } = cluster.api);
   sharedEtcd = await startEtcd(LASTING_LEADER);
 }, 180_000);
@@ -616,7 +617,7 @@ describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
 
   test('an existing EtcdGuard gets deletion protection, and neither it nor its namespace can be deleted', async () => {
     site = await Installation.create('protected', sharedEtcd);
-    await cluster.install(DELETION_PROTECTION);
+    await cluster.install();
     await site.waitForGuard({ spec: { policy: { deletionProtection: true } } });
     const { stdout } = await cluster.api.kubectl(...'get etcdguards -n protected -o wide'.split(' '));
     expect(stdout).toMatch(/DELETION PROTECTION +MODE\n.* true +Enforce$/);

@@ -143,7 +143,7 @@ async function tryDeleteIn(namespace: string): Promise<string> {
 }
 const LEADS = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead/;
 
-describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, () => {
+describe('helm install without values', { timeout: 180_000 }, () => {
   test('protects an etcd that is installed afterwards, and reports those that need Secrets', async () => {
     await Promise.all(Object.keys(parse(SHAPES)).map((shape) => install(shape)));
     for (const shape of ['flags', 'variables', 'one-member', 'auto-tls']) await waitUntilInForce(shape);

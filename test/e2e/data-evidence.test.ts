@@ -361,7 +361,7 @@ describe('an invalid EtcdGuard for other pods', () => {
 });
 
 test('under deletion protection, a scale-down with whenScaled: Delete takes the PVC of a removed member', async () => {
-  const policy = join(ROOT, 'deploy/webhook/components/deletion-protection/policy.yaml');
+  const policy = join(ROOT, 'deploy/webhook/80-deletion-protection.yaml');
   expect(await api.kubectl('apply', '-f', policy)).toMatchObject({ exitCode: 0 });
   const collector = await api.startControllerManager(['garbagecollector']);
   onTestFinished(async () => void (await collector.kill()));

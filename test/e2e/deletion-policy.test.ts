@@ -5,7 +5,7 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
 import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../src/decision/rules/break-glass.ts';
 import { parseObjects, findOnly, ROOT } from '../deploy/manifests.ts';
-import { DELETION_PROTECTION, installChart } from '../harness/installations/auto-protected.ts';
+import { installChart, NO_DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
@@ -51,7 +51,7 @@ let count = 0;
 
 beforeAll(async () => {
   api = await startKubeApiserver();
-  await installChart(api, []);
+  await installChart(api, [NO_DELETION_PROTECTION]);
   // etcd-guard does not run. Remove its webhooks, so that only the admission policy decides.
   await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
   const guards = '/apis/etcd-guard.io/v1alpha1/etcdguards';
@@ -386,7 +386,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
 
     // Helm would report a conflict with what the test above has changed.
     await api.admin.delete(`${ADMISSION}/validatingadmissionpolicies/${POLICY}`);
-    await installChart(api, ['crds.keep=false']);
+    await installChart(api, [NO_DELETION_PROTECTION, 'crds.keep=false']);
     await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
     await expect.poll(() => tryDelete(etcd.namespace), POLL).not.toBe('');
     const uninstall = ['uninstall', 'etcd-guard', '-n=etcd-guard', '--wait', '--timeout=60s'];
@@ -412,7 +412,7 @@ describe('while the API server does not know the kind EtcdGuard', { timeout: 180
   beforeAll(async () => {
     await api.stop();
     api = await startKubeApiserver();
-    await installChart(api, [DELETION_PROTECTION]);
+    await installChart(api);
     await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
     await until('EtcdGuards are served', () =>
       api.admin.list('/apis/etcd-guard.io/v1alpha1/etcdguards').then(() => true),

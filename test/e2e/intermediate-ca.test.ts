@@ -1,4 +1,4 @@
-// The recommended installation in a company whose root CA is in no bundle: neither the API server's nor etcd's.
+// The default installation in a company whose root CA is in no bundle: neither the API server's nor etcd's.
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { LASTING_LEADER, startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';

@@ -79,7 +79,7 @@ async function traceCalls(request: () => Promise<string>) {
   return { answer, calls };
 }
 
-describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () => {
+describe('with the default failure policies', { timeout: 180_000 }, () => {
   test('a retrying drain and a PVC deletion remove nothing that the quorum needs while etcd-guard hangs', async () => {
     const [pod, claim] = [`${SHOP}/pods/etcd-1`, `${SHOP}/persistentvolumeclaims/data-etcd-1`];
     await etcd.killMember('etcd-2');

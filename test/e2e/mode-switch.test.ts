@@ -92,7 +92,7 @@ describe('the commands of docs/install/audit-mode.md for Helm', () => {
 
   test('switch to enforcing and back, and keep the other values and the EtcdGuard', async () => {
     const [values, guard] = [await readValues(), await readGuard()];
-    expect(values).toMatchObject({ replicaCount: 3, autoProtect: { deletionProtection: true } });
+    expect(values).toMatchObject({ replicaCount: 3 });
     expect(guard.spec).toMatchObject({ policy: { maxRaftLag: 77, deletionProtection: true } });
 
     await upgraded.changeVersion(TO_ENFORCING, inject('program'));
@@ -120,11 +120,10 @@ test('the commands of docs/install/audit-mode.md for kustomize switch to audit m
   await cp(DEPLOY, join(checkout.path, 'deploy'), { recursive: true });
 
   // A kustomization's own patches run after its components, and this one replaces the arguments.
-  const components = ['auto-protect', 'auto-protect-deletion-protection', 'role-floor', 'fail-for-etcd'];
   const patch = stringify([{ op: 'replace', path: '/spec/template/spec/containers/0/args', value: ['serve'] }]);
   const kustomization = {
     resources: ['../deploy'],
-    components: components.map((name) => `../deploy/webhook/components/${name}`),
+    components: ['../deploy/webhook/components/role-floor'],
     patches: [{ target: { kind: 'Deployment' }, patch }],
   };
   await mkdir(join(checkout.path, 'local'));

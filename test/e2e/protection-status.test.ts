@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
-import { DELETION_PROTECTION, type AutoProtected } from '../harness/installations/auto-protected.ts';
+import type { AutoProtected } from '../harness/installations/auto-protected.ts';
 import { Checkout } from '../harness/installations/checkout.ts';
 import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 import { until } from '../harness/processes/until.ts';
@@ -68,11 +68,11 @@ describe('without auto-protect', { timeout: 120_000 }, () => {
   });
 });
 
-describe('with the recommended installation', { timeout: 180_000 }, () => {
+describe('with the default installation', { timeout: 180_000 }, () => {
   const REMOVE = /kubectl annotate [^`]*/;
 
   beforeAll(async () => {
-    await cluster.install(DELETION_PROTECTION);
+    await cluster.install();
     await checkout.paste('kubectl create service clusterip etcd -n shop --clusterip=None');
     await until('the status page is green', async () => (await readPage()).includes('card fine'));
     await annotate('etcdguard/etcd etcd-guard.io/watch-until=2999-01-01T00:00:00Z');

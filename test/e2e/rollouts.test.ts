@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
+import { putInOrder } from '../deploy/installations.ts';
 import { DEPLOY, readKustomization, findOnly, readOwnObjects, renderTogether } from '../deploy/manifests.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { install } from '../harness/installations/guarded-cluster.ts';
@@ -122,8 +123,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
       .filter((name) => !Object.hasOwn(LACKING, name))
       .filter((name) => readFileSync(join(all, name, 'kustomization.yaml')).includes('kind: Deployment'));
     expect(others).toContain('openshift');
-    // One of the other components requires deletion-protection.
-    await apply('deletion-protection', ...others);
+    await apply(...putInOrder(others));
     expect(await waitForRollout(api)).toBe('finished');
   });
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
-import { AutoProtected, DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
+import { AutoProtected } from '../harness/installations/auto-protected.ts';
 import { runProgram } from '../harness/guard/command-line.ts';
 import { startEtcdCluster, type EtcdCluster, type EtcdClusterOptions } from '../harness/etcd/etcd-cluster.ts';
 import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
@@ -42,7 +42,7 @@ async function kubectl(command: string): Promise<string> {
 
 beforeAll(async () => {
   cluster = await AutoProtected.start(inject('program'), { controllers: ['clusterrole-aggregation'] });
-  await cluster.install('mode=audit', DELETION_PROTECTION);
+  await cluster.install('mode=audit');
   [open, locked] = await Promise.all([startEtcd(3), startEtcd(1, { auth: { username: 'root', password: PASSWORD } })]);
   const password = { name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name: 'etcd', key: 'password' } } };
   await install('locked', locked, [password]);

@@ -5,7 +5,7 @@ import { ROOT } from '../deploy/manifests.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
 import { readInlineCode } from '../harness/docs/inline-code.ts';
 import { runInShell } from '../harness/docs/shell.ts';
-import { DELETION_PROTECTION, FAIL_FOR_ETCD, installChart } from '../harness/installations/auto-protected.ts';
+import { installChart } from '../harness/installations/auto-protected.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
@@ -56,7 +56,7 @@ describe('a namespace that limits CPU', () => {
       { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'etcd-guard' } },
       { apiVersion: 'v1', kind, metadata, spec },
     );
-    await installChart(api, [FAIL_FOR_ETCD, DELETION_PROTECTION]);
+    await installChart(api);
     const listEvents = readBlock('docs/install/platforms.md:failed-create');
     await until('the Events name the cause', async () => (await paste(listEvents)).includes(rejection));
     expect(await countReplicas()).toBe(0);
@@ -72,7 +72,7 @@ describe('a namespace that limits CPU', () => {
 test("etcd's node can be drained after the documented steps for deleting a cluster", async () => {
   const drain = () => api.kubectl('drain', 'node-a', '--force', '--timeout=20s');
   const labels = { app: 'etcd' };
-  await installChart(api, [FAIL_FOR_ETCD, DELETION_PROTECTION]);
+  await installChart(api);
   await api.apply(
     { apiVersion: 'v1', kind: 'Node', metadata: { name: 'node-a' } },
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop', labels: { 'etcd-guard.io/protect': 'auto' } } },

@@ -58,7 +58,7 @@ export class GuardWriter {
     if (getDeletionProtection(patched) === true) return;
     this.reportEndOfProtection(
       guard,
-      `etcd-guard now runs without autoProtect.deletionProtection. To keep them, ${describeChartUpgrade('autoProtect.deletionProtection=true')}`,
+      `etcd-guard now runs without autoProtect.deletionProtection. To keep them, ${describeChartUpgrade('autoProtect.deletionProtection=true')}, or remove the component no-deletion-protection from your kustomization`,
     );
   }
 

@@ -1,9 +1,10 @@
-import { appendFile, mkdir, readFile } from 'node:fs/promises';
+import { appendFile, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CHART } from '../../../scripts/chart/files.ts';
 import { ROOT } from '../../deploy/manifests.ts';
-import { FAIL_FOR_ETCD, installChart, startChartReplica } from '../../harness/installations/auto-protected.ts';
+import { installChart, startChartReplica } from '../../harness/installations/auto-protected.ts';
 import { readEarlierFile, unpackEarlierTree } from '../../harness/programs/earlier-program.ts';
+import { LATEST_RELEASE_VALUES } from '../../harness/programs/releases.ts';
 import { readPage } from '../../harness/docs/pages.ts';
 import type { KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
 import type { ManagedProcess } from '../../harness/processes/managed-process.ts';
@@ -12,13 +13,7 @@ import type { ServiceNetwork } from '../../harness/network/service-network.ts';
 const REPLICAS = 2;
 /** Every revision has the off switch on this page. */
 const OFF_SWITCH_PAGE = 'docs/operate/refused.md';
-const DELETION_PROTECTION = 'autoProtect.deletionProtection=true';
-/** The README's Helm values. A chart supports a value if its values.yaml contains the key used here. */
-const VALUES = {
-  secrets: 'autoProtect.secrets=true',
-  FailForEtcd: FAIL_FOR_ETCD,
-  deletionProtection: DELETION_PROTECTION,
-};
+const SECRETS = 'autoProtect.secrets=true';
 
 export interface InstallationOptions {
   readonly api: KubeApiserver;
@@ -47,11 +42,10 @@ export async function provideChart(revision: string | null, directory: string): 
   return join(tree, CHART);
 }
 
-/** The README's installation: the chart with auto-protect, and its two replicas as processes. */
+/** The README's installation: the chart with access to Secrets, and its two replicas as processes. */
 export class Installation {
   readonly #options: InstallationOptions;
   #replicas: readonly Replica[] = [];
-  #values: readonly string[] = [];
 
   constructor(options: InstallationOptions) {
     this.#options = options;
@@ -62,16 +56,10 @@ export class Installation {
     return this.#replicas.map(({ process }) => process);
   }
 
-  get hasDeletionProtection(): boolean {
-    return this.#values.includes(DELETION_PROTECTION);
-  }
-
   /** Installs the chart, or undoes the off switch. `rollOut` starts the first replicas. */
   async install(): Promise<void> {
-    const { api, chart } = this.#options;
-    const known = await readFile(join(chart, 'values.yaml'), 'utf8');
-    this.#values = Object.entries(VALUES).flatMap(([word, value]) => (known.includes(word) ? [value] : []));
-    await installChart(api, this.#values, chart);
+    const { api, chart, revision } = this.#options;
+    await installChart(api, revision === null ? [SECRETS] : [SECRETS, LATEST_RELEASE_VALUES], chart);
   }
 
   /** Runs the off switch as the docs of the installed revision give it. Returns kubectl's output. */

@@ -49,11 +49,10 @@ export async function undoMistakes(chaosCluster: DataChaosCluster): Promise<stri
  * Waits until the EtcdGuard sees a leader, and the namespace has its label and, with deletion protection, can't be
  * deleted.
  */
-export async function waitForProtection({ admin, installation }: DataChaosCluster): Promise<void> {
+export async function waitForProtection({ admin }: DataChaosCluster): Promise<void> {
   const seesLeader = async (): Promise<boolean> => (await admin.get(GUARD_PATH)).status?.['leader'] !== undefined;
   await until('the EtcdGuard sees a leader', seesLeader, WAIT);
   await until('the namespace has its label', () => hasLabel(admin), WAIT);
-  if (!installation.hasDeletionProtection) return;
   const isRefused = (): Promise<boolean> =>
     admin.delete(NAMESPACE_PATH, { dryRun: ['All'] }).then(
       () => false,

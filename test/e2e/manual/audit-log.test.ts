@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { readBlock } from '../../harness/docs/blocks.ts';
 import { LASTING_LEADER, startEtcdCluster, type EtcdCluster } from '../../harness/etcd/etcd-cluster.ts';
-import { AutoProtected, DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';
+import { AutoProtected } from '../../harness/installations/auto-protected.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { bindClaim, CLAIMS } from '../../harness/kubernetes/claims.ts';
 import { findFreePort } from '../../harness/network/loopback.ts';
@@ -27,7 +27,6 @@ beforeAll(async () => {
   const [policy, log] = [join(directory.path, 'policy.yaml'), join(directory.path, 'audit.log')];
   await writeFile(policy, readBlock('docs/reference/observability.md:audit-policy'));
   cluster = await AutoProtected.start(inject('program'), {
-    values: [DELETION_PROTECTION],
     apiArgs: [`--audit-policy-file=${policy}`, `--audit-log-path=${log}`],
   });
   checkout = await Checkout.create(cluster.api, { program: inject('program') });

@@ -4,7 +4,7 @@ import { EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { readBlock, readShownOutput, fillIn, type BlockId } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
 import { listRunbookCommands } from '../../harness/docs/runbook-commands.ts';
-import { AutoProtected, DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';
+import { AutoProtected } from '../../harness/installations/auto-protected.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { INSTALLATION } from '../../harness/operator/manifests.ts';
 import { OperatedEtcd } from '../../harness/operator/operated-etcd.ts';
@@ -26,7 +26,6 @@ let checkout: Checkout;
 beforeAll(async () => {
   requireBinary('jq');
   cluster = await AutoProtected.start(inject('program'), {
-    values: [DELETION_PROTECTION],
     controllers: ['statefulset', 'clusterrole-aggregation'],
     prepare: (api) => api.apply(...INSTALLATION),
   });

@@ -4,7 +4,7 @@ import { fillIn, readBlock } from '../../harness/docs/blocks.ts';
 import { readPage } from '../../harness/docs/pages.ts';
 import { RunbookShell } from '../../harness/docs/runbook-shell.ts';
 import { addMember, readMemberList } from '../../harness/etcd/member-list.ts';
-import { AutoProtected, DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';
+import { AutoProtected } from '../../harness/installations/auto-protected.ts';
 import { allocateAddresses } from '../../harness/kubernetes/pod-processes.ts';
 import { until } from '../../harness/processes/until.ts';
 import { MISSING_IMAGE, TemplatedEtcd, type Template } from '../../harness/workloads/templated-etcd.ts';
@@ -22,7 +22,7 @@ let shell: RunbookShell;
 let etcd: TemplatedEtcd;
 
 beforeAll(async () => {
-  const values = [DELETION_PROTECTION, 'autoProtect.secrets=true', 'exclusiveLocks.enabled=true'];
+  const values = ['autoProtect.secrets=true', 'exclusiveLocks.enabled=true'];
   cluster = await AutoProtected.start(inject('program'), { values, controllers: ['statefulset'] });
   shell = await RunbookShell.open(cluster.api, { members: [] }, inject('program'));
 }, 300_000);

@@ -5,7 +5,6 @@ import { parse } from 'yaml';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock, type BlockId } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
-import { FAIL_FOR_ETCD } from '../../harness/installations/auto-protected.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { InstalledGuard } from '../../harness/installations/installed-guard.ts';
 import { startKubelet, type Kubelet, type RunningPod } from '../../harness/kubernetes/kubelet.ts';
@@ -31,7 +30,7 @@ beforeAll(async () => {
     readBlock('docs/protect/locks.md:more-kinds-values') + readBlock('docs/operate/remove-etcd.md:downscaler'),
   );
   await checkout.paste(`helm install etcd-guard deploy/chart -n etcd-guard --create-namespace -f values.yaml \
-    --set=autoProtect.enabled=true,${FAIL_FOR_ETCD},injection.enabled=true,roleFloor.enabled=true`);
+    --set=injection.enabled=true,roleFloor.enabled=true`);
   await cluster.waitForRollout();
 });
 

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { readBlock, readShownOutput, type BlockId } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
-import { AutoProtected, DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';
+import { AutoProtected } from '../../harness/installations/auto-protected.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { findLoginEtcd } from '../../harness/programs/login-etcd.ts';
 import { startDiscoverableEtcd } from '../../harness/workloads/discoverable-etcd.ts';
@@ -20,7 +20,7 @@ let checkout: Checkout;
 
 beforeAll(async () => {
   const controllers = ['statefulset'];
-  cluster = await AutoProtected.start(inject('program'), { values: [DELETION_PROTECTION], controllers });
+  cluster = await AutoProtected.start(inject('program'), { controllers });
   checkout = await Checkout.create(cluster.api, { program: inject('program') });
   db = await startDiscoverableEtcd(cluster.api, 121, {
     clientCertAuth: true,

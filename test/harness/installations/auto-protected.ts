@@ -28,9 +28,7 @@ const workloadSchema = z.object({
   }),
 });
 
-/** What the README's command sets besides `autoProtect.enabled`. */
-export const FAIL_FOR_ETCD = 'autoProtect.failurePolicy=FailForEtcd';
-export const DELETION_PROTECTION = 'autoProtect.deletionProtection=true';
+export const NO_DELETION_PROTECTION = 'autoProtect.deletionProtection=false';
 
 /** Installs or upgrades the chart with these values, and the defaults of all others. */
 export async function installChart(
