@@ -14,7 +14,8 @@ import { addMember, readMemberList, removeMember } from '../harness/etcd/member-
 import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 
-const REFUSED = 'admission webhook "claims.etcd-guard.io" denied the request: ';
+/** The names of these PVCs lack `etcd`. */
+const REFUSED = 'admission webhook "other-claims.etcd-guard.io" denied the request: ';
 /** How often somebody deletes all claims. */
 const MISTAKES = 8;
 /** A step that takes this long hangs. The limit leaves room for etcd's elections on an overloaded machine. */
@@ -238,7 +239,7 @@ describe('the PVCs of an etcd', { timeout: 3 * HANGS_MS }, () => {
       // Imitate an outage of etcd-guard, in which requests for PVCs and StatefulSets are not reviewed.
       const { webhooks } = configurationSchema.parse(await api.admin.get(CONFIGURATION));
       await api.admin.patch(CONFIGURATION, {
-        webhooks: webhooks.filter(({ name }) => !/^(claims|statefulsets)\./.test(name)),
+        webhooks: webhooks.filter(({ name }) => !/^(other-)?(claims|statefulsets)\./.test(name)),
       });
     });
 

@@ -51,6 +51,7 @@ let count = 0;
 
 beforeAll(async () => {
   api = await startKubeApiserver();
+  // This value leaves out the policy's fail-closed copy, which has its own tests below.
   await installChart(api, [NO_DELETION_PROTECTION]);
   // etcd-guard does not run. Remove its webhooks, so that only the admission policy decides.
   await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);

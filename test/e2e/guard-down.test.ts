@@ -4,11 +4,13 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
-import { parseObjects, findOnly, renderTogether, ROOT } from '../deploy/manifests.ts';
+import { renderComponents } from '../deploy/installations.ts';
+import { parseObjects, findOnly, ROOT } from '../deploy/manifests.ts';
 import { PROTECTED } from '../harness/guard/admission-webhook.ts';
+import { install } from '../harness/installations/guarded-cluster.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { unpackEarlierTree } from '../harness/programs/earlier-program.ts';
-import { LATEST_RELEASE } from '../harness/programs/releases.ts';
+import { LATEST_RELEASE, LATEST_RELEASE_VALUES } from '../harness/programs/releases.ts';
 import { describeNightly } from '../harness/runner/once.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
@@ -216,12 +218,13 @@ describe('the off switch, while etcd-guard is down', () => {
     ['the latest release', LATEST_RELEASE],
   ] as const)('lets pods be created and deleted again with all components of %s', async (_name, revision) => {
     const pod = await create(leader);
-    const parts = ['exclusiveLocks', 'injection', 'roleFloor', 'autoProtect'];
+    const parts = ['exclusiveLocks', 'injection', 'roleFloor'];
     const { stdout } = await execa(await findHelmBinary(), [
       'template',
       join(revision === null ? ROOT : await unpackDeploy(directory, revision), CHART),
       '--kube-version=1.34.3',
       ...parts.map((part) => `--set=${part}.enabled=true`),
+      ...(revision === null ? [] : [`--set=${LATEST_RELEASE_VALUES}`]),
     ]);
     await api.apply(...parseObjects(stdout).filter(({ apiVersion }) => apiVersion.startsWith('admission')));
     await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock=enabled');
@@ -251,74 +254,39 @@ async function readStatus(): Promise<string> {
   return (await execa(process.execPath, args, { reject: false, all: true })).all;
 }
 
-describeNightly('an upgrade keeps protecting a selected pod that does not look like etcd', () => {
+async function applyComponents(...components: readonly string[]): Promise<void> {
+  const objects = await renderComponents(await findCurrentKubectl(), components);
+  await api.apply(objects['ValidatingWebhookConfiguration/etcd-guard']);
+  await waitForWebhookChanges();
+}
+
+describeNightly('a selected pod that does not look like etcd', () => {
   const dryRun = { dryRun: ['All'] };
-  let directory: TemporaryDirectory;
   let hidden: string;
 
   beforeAll(async () => {
-    directory = await createTemporaryDirectory('upgrade');
     hidden = await create({ labels: { app: 'kv' }, containers: [{ name: 'kv', image: 'kv' }] });
-  });
-
-  afterAll(async () => {
-    await directory?.remove();
-  });
-
-  async function helm(...args: readonly string[]): Promise<string> {
-    const all = [...args, '--namespace=etcd-guard'];
-    const env = { KUBECONFIG: api.kubeconfig, HOME: directory.path };
-    return (await execa(await findHelmBinary(), all, { env })).stdout;
-  }
-
-  /** Creates an EtcdGuard whose status names the pod. */
-  async function createGuard(): Promise<void> {
-    const path = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/kv';
+    await install(api, []);
     await api.apply({
       apiVersion: 'etcd-guard.io/v1alpha1',
       kind: 'EtcdGuard',
       metadata: { name: 'kv', namespace: 'default' },
       spec: { selector: { matchLabels: { app: 'kv' } } },
     });
-    const members = [{ pod: hidden, health: 'Healthy' }];
-    await api.admin.patch(`${path}/status`, { status: { members } });
-  }
-
-  test('with the chart, which narrows the webhook only once the pod is labelled', async () => {
-    await helm('install', 'etcd-guard', join(ROOT, CHART), '--create-namespace', '--set=webhook.etcdOnly=false');
-    await until('the guard is taken', () => createGuard().then(() => true));
-    await until('it is protected', async () => !(await canGo(hidden, dryRun)));
-
-    const notes = await helm('upgrade', 'etcd-guard', join(ROOT, CHART), '--reset-values');
-    expect(notes).toContain(`don't look like etcd: default/${hidden}\n`);
-    await waitForWebhookChanges();
-    expect(await canGo(hidden, dryRun)).toBe(false);
-
-    // A user who forces the upgrade is told which pods are unprotected, and how to fix that.
-    await helm('upgrade', 'etcd-guard', join(ROOT, CHART), '--set=webhook.etcdOnly=true');
-    const [command = ''] = /kubectl label pod [^,]*=etcd/.exec(await readStatus()) ?? [];
-    expect(command).not.toBe('');
-    await api.kubectl(...command.split(' ').slice(1));
-    expect(await readStatus()).not.toContain('kubectl label pod');
-    expect(await helm('upgrade', 'etcd-guard', join(ROOT, CHART))).not.toContain("don't look");
-    await waitForWebhookChanges();
-    expect(await canDelete({ containers: [{ name: 'web', image: 'web' }] })).toBe(true);
-    expect(await canGo(hidden, dryRun)).toBe(false);
-    await api.kubectl('label', 'pod', hidden, 'etcd-guard.io/runs-');
-    await helm('uninstall', 'etcd-guard');
   });
 
-  test('with the folder webhook, with or without the component match-conditions', async () => {
-    const kubectl = await findCurrentKubectl();
-    const ways = [
-      await renderTogether(kubectl, ['webhook'], []),
-      await renderTogether(kubectl, ['webhook'], ['webhook/components/match-conditions']),
-    ];
-    for (const objects of ways) {
-      await api.apply(findOnly(objects, 'ValidatingWebhookConfiguration'));
-      await until('it is protected', async () => !(await canGo(hidden, dryRun)));
-      await waitForWebhookChanges();
-      expect(await canGo(hidden, dryRun)).toBe(false);
-    }
+  test('is protected with the component no-etcd-only', async () => {
+    await applyComponents('no-etcd-only');
+    expect(await canGo(hidden, dryRun)).toBe(false);
+    expect(await readStatus()).not.toContain('kubectl label pod');
+  });
+
+  test('is protected by the default installation after the command that status prints', async () => {
+    await applyComponents();
+    expect(await canGo(hidden, dryRun)).toBe(true);
+    const [command = ''] = /kubectl label pod [^,]*=etcd/.exec(await readStatus()) ?? [];
+    expect(await api.kubectl(...command.split(' ').slice(1))).toMatchObject({ exitCode: 0 });
+    expect(await canGo(hidden, dryRun)).toBe(false);
+    expect(await readStatus()).not.toContain('kubectl label pod');
   });
 });

@@ -6,7 +6,7 @@ import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 
 const ROOT = { username: 'root', password: 'root-secret' };
-const DENIED = 'admission webhook "claims.etcd-guard.io" denied the request: ';
+const DENIED = 'admission webhook "other-claims.etcd-guard.io" denied the request: ';
 
 let cluster: GuardedCluster;
 let db: StatefulEtcd;

@@ -185,7 +185,6 @@ describe('scripts/release-manifests.sh', () => {
     const files = (await readdir(scratch.path)).toSorted();
     expect(files).toEqual([
       'dashboard.json',
-      'deletion-protection.yaml',
       'etcd-guard.rules.yml',
       'etcd.yaml',
       'install-cert-manager.yaml',
