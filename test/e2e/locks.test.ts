@@ -633,7 +633,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
 
     test('spec.inject of an EtcdGuard also warns and reports that it has no effect', async () => {
       const { api } = cluster;
-      const labels = { app: 'web' };
+      const labels = { app: 'web', 'etcd-guard.io/runs': 'etcd' };
       const guard = {
         apiVersion: 'etcd-guard.io/v1alpha1',
         kind: 'EtcdGuard',
