@@ -42,6 +42,7 @@ images:
   digest: '$image_digest'
 END
   "$kubectl" kustomize "$scratch" >"$dir/$2"
+  link_to_source "$dir/$2"
 }
 
 render webhook install.yaml
