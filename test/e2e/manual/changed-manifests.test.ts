@@ -77,7 +77,7 @@ test('another match condition exempts a user from the fallback policy', async ()
   const kustomization = {
     resources: ['deploy/overlays/webhook/fail-open'],
     components: ['deploy/webhook/components/role-floor'],
-    patches: [{ target: { kind: 'ValidatingAdmissionPolicy' }, patch }],
+    patches: [{ target: { kind: 'ValidatingAdmissionPolicy', name: 'leader-floor.etcd-guard.io' }, patch }],
   };
   await checkout.write('kustomization.yaml', stringify(kustomization));
   await checkout.paste(`kubectl apply -k .
