@@ -6,7 +6,10 @@ import { readPage } from '../harness/docs/pages.ts';
 import { NOT_RUN } from '../harness/docs/not-run.ts';
 import { ROOT } from './manifests.ts';
 
-const MANUAL = globSync(['README.md', 'docs/**/*.md', 'deploy/**/*.md'], { cwd: ROOT, exclude: ['docs/dev'] });
+const MANUAL = globSync(['README.md', 'CHANGELOG.md', 'docs/**/*.md', 'deploy/**/*.md'], {
+  cwd: ROOT,
+  exclude: ['docs/dev'],
+});
 /** The page on releases joins the manual with the first release. */
 const PAGES = [...MANUAL, 'docs/dev/releasing.md'].sort();
 /** Only these suites start programs. A unit test that reads a block does not run it. */

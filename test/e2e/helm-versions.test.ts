@@ -96,6 +96,21 @@ test.each(COMBINATIONS)(
   },
 );
 
+test("the changelog's command keeps the latest release's protection as it is", { timeout: MINUTES_MS }, async () => {
+  const pasteInRelease = await openShell(3, await buildEarlierCheckout(LATEST_RELEASE));
+  await pasteInRelease(`${INSTALL} --set image.tag=released`);
+  const paste = await openShell(3);
+  await paste(`tag=${packageJson.version}\n${readBlock('CHANGELOG.md:keep-with-helm')}`);
+  expect(await cluster.readPodSpec()).toMatchObject({ image: CURRENT_IMAGE });
+  const installed = await paste('helm get manifest etcd-guard -n etcd-guard');
+  expect(installed).not.toMatch(
+    /--auto-protect|name: etcd-guard-auto-protect|name: deletion-protection-or-missing-crd/,
+  );
+  const policy = `{.webhooks[?(@.name=="claims.etcd-guard.io")].failurePolicy}`;
+  expect(await paste(`kubectl get ${WEBHOOKS} -o 'jsonpath=${policy}'`)).toBe('Ignore');
+  await expectUninstall(3);
+});
+
 test.each(COMBINATIONS)(
   'a release of Helm %d is changed by Helm %d with the commands that force conflicts',
   { timeout: MINUTES_MS },
