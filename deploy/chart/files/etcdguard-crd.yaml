@@ -3,10 +3,6 @@
 # An EtcdGuard selects the pods of an etcd cluster, and sets how they are protected. `kubectl explain etcdguard.spec`
 # shows the descriptions. `npm run crd` generates the fields, types and bounds from
 # src/kubernetes/guards/guard-resource-schema.ts.
-#
-# The CEL rules (x-kubernetes-validations) require Kubernetes 1.25 or newer. For older versions, use
-# deploy/overlays/webhook/legacy, which removes the rules because kubectl would reject the unknown field. etcd-guard's
-# webhook then denies an invalid EtcdGuard, or the EtcdGuard's status reports the problem.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -1,10 +1,6 @@
 # An ExclusiveLock allows only the listed actors to change objects with certain labels. `kubectl explain
 # exclusivelock.spec` shows the descriptions. `npm run crd` generates the fields, types and bounds from
 # src/addons/locks/cluster/schema.ts.
-#
-# The CEL rules (x-kubernetes-validations) require Kubernetes 1.25 or newer. On older versions, apply this file with
-# --validate=false, and the API server drops the rules. etcd-guard then reports an invalid lock in its condition
-# Accepted.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
