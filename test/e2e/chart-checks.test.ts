@@ -1,0 +1,61 @@
+// With a cluster, the chart refuses an upgrade that would end the protection of pods that don't look like etcd.
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
+import { Checkout } from '../harness/installations/checkout.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { findHelmBinary } from '../harness/programs/helm.ts';
+import { buildPod, MEMBERS, OTHERS } from '../pods/shapes.ts';
+
+const UPGRADE = 'helm upgrade --install etcd-guard deploy/chart -n etcd-guard --create-namespace';
+const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
+const PODS = [
+  ...MEMBERS.map(([, shape], index) => ({ name: `member-${index}`, shape })),
+  ...OTHERS.map(([, shape], index) => ({ name: `other-${index}`, shape })),
+];
+
+let api: KubeApiserver;
+let checkout: Checkout;
+
+beforeAll(async () => {
+  api = await startKubeApiserver();
+  checkout = await Checkout.create(api, { program: inject('program'), helm: await findHelmBinary() });
+  await checkout.paste(`${UPGRADE} --set webhook.etcdOnly=false\nkubectl wait --for=condition=Established crd --all`);
+  for (const { name, shape } of PODS) {
+    const { metadata, spec } = buildPod(shape);
+    await api.admin.create('/api/v1/namespaces/default/pods', { metadata: { ...metadata, name }, spec });
+  }
+  const spec = { selector: { matchExpressions: [{ key: 'unprotected', operator: 'DoesNotExist' }] } };
+  const type = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard' };
+  await api.admin.create(GUARDS, { ...type, metadata: { name: 'without-status' }, spec });
+  await api.admin.create(GUARDS, { ...type, metadata: { name: 'kv' }, spec });
+  const members = [...PODS.map(({ name }) => ({ pod: name })), { pod: 'deleted' }, {}];
+  await api.admin.patch(`${GUARDS}/kv/status`, {
+    status: { members: members.map((one) => ({ ...one, health: 'Healthy' })) },
+  });
+});
+
+afterAll(async () => {
+  await checkout?.remove();
+  await api?.stop();
+});
+
+const readConditionNames = () =>
+  checkout.paste("kubectl get validatingwebhookconfiguration etcd-guard -o 'jsonpath={..matchConditions[*].name}'");
+
+describe('with protected pods that do not look like etcd, helm upgrade', () => {
+  test.each(['webhook.etcdOnly=false', 'mode=audit'])('succeeds with %s', async (value) => {
+    expect(await checkout.attempt(`${UPGRADE} --set ${value} --dry-run=server`)).toMatchObject({ exitCode: 0 });
+  });
+
+  test('changes nothing, names exactly those pods, and succeeds after the command that it prints', async () => {
+    const { exitCode, stderr } = await checkout.attempt(`${UPGRADE} --reset-values`);
+    const names = PODS.flatMap(({ name }) => (name.startsWith('other-') ? [name] : []));
+    const command = `kubectl label pod -n default ${names.join(' ')} etcd-guard.io/runs=etcd`;
+    expect(exitCode).toBe(1);
+    expect(stderr).toContain('webhook.etcdOnly=false');
+    expect(stderr.split('\n')).toContain(command);
+    expect(await readConditionNames()).not.toContain('looks-like-etcd');
+
+    await checkout.paste(`${command}\n${UPGRADE} --reset-values`);
+    expect(await readConditionNames()).toContain('looks-like-etcd');
+  });
+});
