@@ -224,6 +224,9 @@ build_release
 build_latest_release
 install_plugin
 
+story_announce "an installation of $latest_version without values is upgraded"
+node "$root/test/cluster/operations/upgrades.ts" --context "$context" --image "localhost/etcd-guard:$version"
+
 installed=1
 upgrade_and_roll_back
 uninstall

@@ -42,7 +42,7 @@ async function expectRolledOut({ cluster, etcd }: Stage): Promise<void> {
 /** Waits until all pods are Ready and of one revision, and etcd-guard sees a leader and three healthy voters. */
 export async function awaitSteady(stage: Stage): Promise<void> {
   const { cluster, etcd } = stage;
-  const budgetPath = '/apis/policy/v1/namespaces/etcd/poddisruptionbudgets/etcd';
+  const budgetPath = `/apis/policy/v1/namespaces/${etcd.namespace}/poddisruptionbudgets/etcd`;
   await waitUntil('etcd is steady', async () => {
     await expectRolledOut(stage);
     const { leader, voters, healthyVoters } = (await etcd.readGuard())?.status ?? {};
@@ -106,7 +106,7 @@ export async function expectSurvivors(stage: Stage, uids: readonly string[], cou
 /** Runs `kubectl delete` with these words. Throws unless that fails with this text, and the member's pod stays. */
 export async function expectKept(stage: Stage, member: string, text: string, words = [member]): Promise<string> {
   const uid = await readLiveUid(stage, member);
-  const { exitCode, output } = await attempt('kubectl', ['delete', 'pod', '-n', 'etcd', ...words]);
+  const { exitCode, output } = await attempt('kubectl', ['delete', 'pod', '-n', stage.etcd.namespace, ...words]);
   assert.ok(exitCode !== 0, `${member} was deleted`);
   assert.ok(output.includes(text), `the deletion failed, but not with "${text}": ${output}`);
   assert.ok(uid && uid === (await readLiveUid(stage, member)), `${member} is gone, although kubectl failed`);
@@ -131,7 +131,7 @@ export async function replacePod(stage: Stage, member: string, remove: () => Pro
 
 export async function deleteFollower(stage: Stage): Promise<void> {
   const [follower] = (await readRoles(stage)).followers;
-  await replacePod(stage, follower, () => kubectl('delete', 'pod', '-n', 'etcd', follower));
+  await replacePod(stage, follower, () => kubectl('delete', 'pod', '-n', stage.etcd.namespace, follower));
 }
 
 /** Waits until `kubectl get` finds none of these types in the namespace etcd. */

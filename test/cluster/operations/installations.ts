@@ -11,10 +11,10 @@ import type { Installation, Stage } from './scenario.ts';
 
 export const READ_SECRETS = ['--set', 'autoProtect.secrets=true'];
 
-/** Applies deploy/webhook with these components. */
+/** Applies deploy with these components. */
 export async function applyGuard({ platform }: Stage, ...components: readonly string[]): Promise<void> {
   const directory = writeKustomization({
-    resources: ['deploy/webhook'],
+    resources: ['deploy'],
     components: components.map((name) => `deploy/webhook/components/${name}`),
     images: toKustomizeImages(platform.image),
   });
@@ -51,10 +51,10 @@ export const KUSTOMIZE: Installation = async (stage) => {
   await awaitGuardReady(stage);
 };
 
-/** The recommended installation, and no etcd. */
+/** The chart, and no etcd. */
 export const CHART: Installation = () => installChart();
 
-/** The recommended installation with access to Secrets, and an etcd with TLS that auto-protect has found. */
+/** The chart with access to Secrets, and an etcd with TLS that auto-protect has found. */
 export const AUTO_PROTECT: Installation = async (stage) => {
   await Promise.all([installChart(...READ_SECRETS), applyEtcdWithTls('unprotected')]);
   await awaitProtected(stage);

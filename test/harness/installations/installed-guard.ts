@@ -8,6 +8,7 @@ import { startKubelet, type Kubelet, type RunningPod } from '../kubernetes/kubel
 import { findFreePort } from '../network/loopback.ts';
 import { ManagedProcess } from '../processes/managed-process.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
+import { until } from '../processes/until.ts';
 import { startServiceNetwork, type ServiceNetwork } from '../network/service-network.ts';
 
 const PODS = '/api/v1/namespaces/etcd-guard/pods';
@@ -117,7 +118,8 @@ export class InstalledGuard {
   /** Writes the user's serving certificate to a directory if the arguments need it, and points them there. */
   async #mountCertificate(args: readonly string[]): Promise<readonly string[]> {
     if (!args.some((arg) => arg.includes(TLS_MOUNT))) return args;
-    const secret = await this.api.admin.get(SERVING_SECRET);
+    // As on a real node, the pod waits for the Secret.
+    const secret = await until('the Secret exists', () => this.api.admin.get(SERVING_SECRET));
     const { data } = z.object({ data: z.record(z.string(), z.string()) }).parse(secret);
     const mount = await createTemporaryDirectory('serving-certificate');
     this.#mounts.push(mount);
