@@ -8,7 +8,7 @@
 #   --context NAME   a throwaway cluster of Kubernetes 1.30 or newer, without the namespaces etcd and etcd-guard
 #
 #   BUILD_IMAGE      a program that takes a checkout and a name, builds that image and puts it onto the nodes
-#                    (default: docker, and kind or minikube as scripts/e2e-cluster.sh --help starts them)
+#                    (default: docker, and kind as scripts/e2e-cluster.sh --help starts it)
 #   ETCD_IMAGE       an image on the nodes, in place of the one that deploy/etcd names
 #
 # Nothing is published or signed, so the chart is a file, and names its image by tag. It needs jq and the git history.
@@ -38,10 +38,7 @@ source_url="$home/blob/v$version"
 build_image() {
   if [ -n "${BUILD_IMAGE:-}" ]; then "$BUILD_IMAGE" "$@"; return; fi
   docker buildx build --load --provenance=false --build-arg ETCD_GUARD_SOURCE_URL -t "$2" "$1"
-  case "$context" in
-    kind-*) kind load docker-image "$2" --name "${context#kind-}" ;;
-    *) docker save "$2" | minikube -p "$context" image load - ;;
-  esac
+  kind load docker-image "$2" --name "${context#kind-}"
 }
 
 # npm pack runs in a copy, since it rebuilds dist/. The copy is deleted, so that no artifact can depend on it.

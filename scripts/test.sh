@@ -17,7 +17,7 @@
 #   oldest         the e2e tests that depend on the API server's version, on the oldest supported one
 #   chaos          a short run of each setting of npm run chaos (test/chaos/README.md)
 #   demo           scripts/demo.sh, with Kubernetes and without
-#   cluster        scripts/e2e-cluster.sh, whose --help says how to prepare kind or minikube, and scripts/e2e-release.sh
+#   cluster        scripts/e2e-cluster.sh, whose --help says how to prepare kind, and scripts/e2e-release.sh
 #
 #   --context NAME the throwaway cluster of your kubeconfig for `cluster`
 #   --shard I/N    only the I-th of N shares of the test files

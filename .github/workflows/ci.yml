@@ -71,7 +71,9 @@ jobs:
           sudo sysctl kernel.yama.ptrace_scope=0
       # CI is set here, so what can't be run is a failure.
       - name: scripts/test.sh
-        run: scripts/test.sh $PARTS
+        run: |
+          # shellcheck disable=SC2086  # a list of words
+          scripts/test.sh $PARTS
 
   # A release does not wait for it, because speed varies on a shared machine.
   benchmark:

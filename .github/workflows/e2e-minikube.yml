@@ -1,4 +1,4 @@
-# The demo, and the scenarios of test/cluster that need no node to be stopped, on minikube and on kind.
+# The demo on minikube and on kind, and on kind the scenarios of test/cluster that need no node to be stopped.
 # minikube, kind, kubectl, Helm and docker are part of the runner's image.
 name: Demo on a cluster
 
@@ -72,9 +72,9 @@ jobs:
         with:
           persist-credentials: false
       - name: From nothing
-        run: scripts/minikube-demo.sh $FLAGS
+        run: scripts/minikube-demo.sh ${FLAGS:+"$FLAGS"}
       - name: Again, on the same cluster
-        run: scripts/minikube-demo.sh $FLAGS
+        run: scripts/minikube-demo.sh ${FLAGS:+"$FLAGS"}
       - name: Show the logs
         if: failure()
         env:
@@ -86,14 +86,14 @@ jobs:
           kubectl logs -n etcd -l app.kubernetes.io/name=etcd --tail=100 --prefix
       - name: Delete the cluster
         if: always()
-        run: scripts/minikube-demo.sh $FLAGS --down
+        run: scripts/minikube-demo.sh ${FLAGS:+"$FLAGS"} --down
 
-  # Each part gets a cluster of its own, and should take no more than a third of the time limit.
+  # Each part gets a cluster of its own, and should take no more than a third of the time limit. Some scenarios need a
+  # new PVC to be empty, which it is not on minikube. replace-on-named-directory in nodes.yml covers such storage.
   scenarios:
     strategy:
       fail-fast: false
       matrix:
-        tool: [minikube, kind]
         part:
           - name: etcd's pods
             cluster: deletions drain etcd-rollout commands injected-file readiness-gate tls
@@ -117,7 +117,7 @@ jobs:
             repairs: shrink runbooks options example login probes
           - name: release
             release: true
-    name: ${{ matrix.part.name }} on ${{ matrix.tool }}
+    name: ${{ matrix.part.name }} on kind
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
@@ -136,13 +136,7 @@ jobs:
           image="etcd-guard:$(node -p 'require("./package.json").version')"
           docker buildx build --load --provenance=false --tag "$image" .
           echo "IMAGE=$image" >>"$GITHUB_ENV"
-      - name: Create a cluster with minikube
-        if: matrix.tool == 'minikube'
-        run: |
-          minikube start -p e2e --container-runtime=containerd --cpus=max --memory=max
-          docker save "$IMAGE" | minikube -p e2e image load -
-      - name: Create a cluster with kind
-        if: matrix.tool == 'kind'
+      - name: Create the cluster
         run: |
           kind create cluster --name e2e --config .github/kind.yaml --wait 3m
           # kind waits only for the control plane.
@@ -152,13 +146,16 @@ jobs:
         if: matrix.part.cluster
         env:
           SCENARIOS: ${{ matrix.part.cluster }}
-        run: scripts/e2e-cluster.sh --context "$(kubectl config current-context)" $SCENARIOS
+        run: |
+          # shellcheck disable=SC2086  # a list of words
+          scripts/e2e-cluster.sh --context "$(kubectl config current-context)" $SCENARIOS
       - name: Run the scenarios of test/cluster/repairs
         if: matrix.part.repairs
         env:
           SCENARIOS: ${{ matrix.part.repairs }}
         run: |
           grep '^helm install ' README.md | sh
+          # shellcheck disable=SC2086  # a list of words
           scripts/e2e-repairs.sh $SCENARIOS
       - name: Use a release without the checkout
         if: matrix.part.release

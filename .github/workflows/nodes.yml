@@ -67,7 +67,9 @@ jobs:
         env:
           NODE_COMMAND: test/cluster/nodes/kind-node.sh
           SCENARIOS: ${{ matrix.part.nodes }}
-        run: npm run nodes -- --context kind-nodes $SCENARIOS
+        run: |
+          # shellcheck disable=SC2086  # a list of words
+          npm run nodes -- --context kind-nodes $SCENARIOS
       - name: Show the logs
         if: failure()
         run: tail -n 500 /tmp/etcd-guard-scenarios-*/log /tmp/etcd-guard-scenarios-*/*/log

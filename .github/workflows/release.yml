@@ -58,10 +58,16 @@ jobs:
             echo "::error::the tag is $GITHUB_REF_NAME, and package.json says $version"
             exit 1
           fi
-          # Names of images have no capitals.
-          echo "repository=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_OUTPUT"
-          echo "version=$version" >>"$GITHUB_OUTPUT"
-          echo "source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME" >>"$GITHUB_OUTPUT"
+          {
+            # Names of images have no capitals.
+            echo "repository=ghcr.io/${GITHUB_REPOSITORY,,}"
+            echo "version=$version"
+            echo "source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME"
+          } >>"$GITHUB_OUTPUT"
+      - name: The changelog has the release's date
+        env:
+          VERSION: ${{ steps.version.outputs.version }}
+        run: scripts/release-changelog.sh "$VERSION" <CHANGELOG.md
       - run: npm ci
       - name: What the bundle is made of
         run: npm run --silent sbom >etcd-guard.spdx.json
@@ -234,10 +240,12 @@ jobs:
           IMAGE: ${{ needs.check.outputs.repository }}@${{ needs.image.outputs.digest }}
         run: |
           home="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
+          # shellcheck disable=SC2016  # the backticks are Markdown
           {
+            printf 'Before you upgrade, read the [changelog](%s/blob/%s/CHANGELOG.md). To install:\n\n' "$home" "$GITHUB_REF_NAME"
             printf '```\nhelm install etcd-guard oci://%s/charts/etcd-guard --version %s -n etcd-guard --create-namespace --wait\n```\n\n' \
               "${IMAGE%@*}" "$VERSION"
-            printf 'or, without Helm:\n\n```\nkubectl apply -f %s/releases/download/%s/install.yaml\n```\n\n' "$home" "$GITHUB_REF_NAME"
+            printf 'Or without Helm:\n\n```\nkubectl apply -f %s/releases/download/%s/install.yaml\n```\n\n' "$home" "$GITHUB_REF_NAME"
             printf 'Image: `%s`. [How to check who built it](%s/blob/%s/docs/dev/releasing.md#checking-a-release)\n' \
               "$IMAGE" "$home" "$GITHUB_REF_NAME"
           } >notes.md

@@ -151,7 +151,7 @@ describe('scripts/minikube-demo.sh', () => {
 });
 
 describe('scripts/e2e-cluster.sh', () => {
-  test('prints the commands for kind and minikube if there is no cluster', async () => {
+  test('prints the commands for kind if there is no cluster', async () => {
     const { exitCode, stderr } = await runE2eCluster();
     expect(exitCode).toBe(3);
     const image = `etcd-guard:${packageJson.version}`;
@@ -160,8 +160,6 @@ describe('scripts/e2e-cluster.sh', () => {
         'e2e-cluster.sh: no cluster: this test needs a throwaway Kubernetes cluster, named by --context.',
         `kind load docker-image ${image} --name e2e`,
         'scripts/e2e-cluster.sh --context kind-e2e',
-        `docker save ${image} | minikube -p e2e image load -`,
-        'scripts/e2e-cluster.sh --context e2e',
       ]),
     );
   });

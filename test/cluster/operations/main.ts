@@ -15,14 +15,7 @@ const PREPARATION = `To run it on kind:
   kind create cluster --name e2e --wait 3m
   docker buildx build --load --provenance=false -t ${DEFAULT_IMAGE} .
   kind load docker-image ${DEFAULT_IMAGE} --name e2e
-  scripts/e2e-cluster.sh --context kind-e2e
-
-To run it on minikube:
-
-  minikube start -p e2e --container-runtime=containerd --cpus=4 --memory=8g
-  docker buildx build --load --provenance=false -t ${DEFAULT_IMAGE} .
-  docker save ${DEFAULT_IMAGE} | minikube -p e2e image load -
-  scripts/e2e-cluster.sh --context e2e`;
+  scripts/e2e-cluster.sh --context kind-e2e`;
 
 const USAGE = `Tests etcd-guard on a whole cluster with real etcd. It installs both, runs the scenarios, and removes everything again.
 
