@@ -189,7 +189,7 @@ spec:
                         maxLength: 253
                         pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                     x-kubernetes-validations:
-                      - rule: "self.kind == 'ServiceAccount' || !has(self.namespace)"
+                      - rule: "self.kind == 'ServiceAccount' || !has(self.__namespace__)"
                         message: only a ServiceAccount has a namespace
                       - rule: "self.kind != 'ServiceAccount' || self.name.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')"
                         message: must be the name of a ServiceAccount; its namespace is a field of its own

@@ -29,7 +29,8 @@ describe('the CRD', () => {
     const rules = z
       .array(z.object({ rule: z.string() }))
       .parse(crdFields.get('spec.exclusive[]')?.['x-kubernetes-validations']);
-    const taken = rules.every(({ rule }) => evaluate(rule, { self }) === true);
+    // `namespace` is a reserved word of CEL. Kubernetes 1.30 accepts the field only in its escaped form.
+    const taken = rules.every(({ rule }) => evaluate(rule.replaceAll('__namespace__', 'namespace'), { self }) === true);
     const spec = { selector: { matchLabels: { aura: 'red' } }, exclusive: [self] };
     expect(taken).toBe(lockSpec.safeParse(spec).success);
   });
