@@ -97,8 +97,8 @@ describe('while etcd-guard is not running', () => {
   }
 
   test("the role floor refuses the leader's deletion until break-glass is set or its binding is deleted", async () => {
-    const policy = findOnly(objects, 'ValidatingAdmissionPolicy');
-    const binding = findOnly(objects, 'ValidatingAdmissionPolicyBinding');
+    const policy = findOnly(objects, 'ValidatingAdmissionPolicy', FLOOR);
+    const binding = findOnly(objects, 'ValidatingAdmissionPolicyBinding', FLOOR);
     await api.apply(policy, binding);
     await waitForExitCode(1);
     const { stderr } = await remove('etcd-0');
@@ -125,8 +125,8 @@ describe('while etcd-guard is not running', () => {
   describe('the role floor', () => {
     beforeAll(async () => {
       await placePods();
-      await api.apply(findOnly(objects, 'ValidatingAdmissionPolicy'));
-      await api.apply(findOnly(objects, 'ValidatingAdmissionPolicyBinding'));
+      await api.apply(findOnly(objects, 'ValidatingAdmissionPolicy', FLOOR));
+      await api.apply(findOnly(objects, 'ValidatingAdmissionPolicyBinding', FLOOR));
       await waitForExitCode(1);
     });
 

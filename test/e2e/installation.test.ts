@@ -201,7 +201,7 @@ describe('an installation', () => {
       const values = `--set=podAnnotations.changed=${name}`;
       const faults = await findFaults(async () => {
         const notes = await runHelm('upgrade', 'etcd-guard', join(ROOT, CHART), ...how, values);
-        expect(notes).toContain('that has an EtcdGuard');
+        expect(notes).toContain('protects each etcd cluster that a StatefulSet or an operator runs');
         await cluster.waitForRollout();
       });
       expect(faults).toEqual([]);

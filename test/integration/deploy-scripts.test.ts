@@ -195,7 +195,8 @@ describe('scripts/release-manifests.sh', () => {
       expect(workload(findOnly(objects, 'Deployment')).container.image).toBe(image);
       const webhooks = JSON.stringify(findOnly(objects, 'ValidatingWebhookConfiguration'));
       expect(webhooks).toContain('looks-like-etcd');
-      expect(objects.map(({ kind }) => kind)).not.toContain('ValidatingAdmissionPolicy');
+      expect(findOnly(objects, 'ValidatingAdmissionPolicyBinding', 'deletion-protection.etcd-guard.io')).toBeDefined();
+      expect(workload(findOnly(objects, 'Deployment')).container.args).toContain('--auto-protect-deletion-protection');
     }
     expect((await readdir(ROOT)).filter((name) => name.startsWith('.release'))).toEqual([]);
   });
