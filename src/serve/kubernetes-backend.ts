@@ -4,12 +4,14 @@ import type { GuardFilter } from '../webhook/admission/deletion-queue.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { FlowControl } from '../webhook/admission/flow-control.ts';
 import type { RecordIncident } from '../webhook/admission/trial-incident.ts';
+import { CommandError } from '../cli/command.ts';
 import { connectOrThrow, NO_CONFIG_HINT } from '../cli/guards/from-kubernetes.ts';
 import { validateGuard } from '../kubernetes/guards/validate-guard.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import type { IsBusy } from '../concurrency/yield.ts';
 import type { CachedGuard } from '../status/watched-guards.ts';
-import { type KubernetesApi, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
+import { type KubernetesApi, API_TIMEOUT_MS, onApiError } from '../kubernetes/api/api.ts';
+import type { KubernetesConnection } from '../kubernetes/api/client.ts';
 import { findClusterAccess } from '../kubernetes/api/kube-config.ts';
 import { withCachedReads } from '../kubernetes/api/cached-reads.ts';
 import { EventRecorder } from '../kubernetes/events/events.ts';
@@ -41,10 +43,11 @@ interface KubernetesBackendContext extends Telemetry, Pick<CommandContext, 'envi
 }
 
 const EVENT_FLUSH_TIMEOUT_MS = 2_000;
+const OLDEST_MINOR_VERSION = 30;
 
 /**
  * Opens the backend that reads EtcdGuards from Kubernetes. Throws a CommandError if the Kubernetes configuration is
- * missing or unusable.
+ * missing or unusable, or if the server is too old for auto-protect.
  */
 export async function openKubernetesBackend(
   kubeconfig: string | null,
@@ -56,6 +59,7 @@ export async function openKubernetesBackend(
   const readNodeFiles = controlPlane === null ? undefined : createNodeFilesReader(controlPlane);
   const access = findClusterAccess(kubeconfig, environment);
   const api = await connectOrThrow(access, NO_CONFIG_HINT);
+  if (config.autoProtect !== null) await requireSupportedServer(api);
   const createReader = (readerApi: ClusterReaderContext['api']): ClusterReader =>
     new ClusterReader({
       api: readerApi,
@@ -118,6 +122,18 @@ export async function openKubernetesBackend(
       api.close();
     },
   };
+}
+
+/**
+ * On an older server, kubectl installs everything but the admission policies, which protect etcd's data and limit what
+ * auto-protect can change. A version that can't be read stops nothing.
+ */
+async function requireSupportedServer(api: KubernetesConnection): Promise<void> {
+  const minor = await api.readMinorVersion(API_TIMEOUT_MS).catch(onApiError(0));
+  if (minor === 0 || minor >= OLDEST_MINOR_VERSION) return;
+  api.close();
+  const problem = `needs Kubernetes 1.${OLDEST_MINOR_VERSION} or newer, and this cluster has 1.${minor}`;
+  throw new CommandError([`${problem}. Upgrade Kubernetes, or uninstall etcd-guard (docs/install/uninstall.md)`], 1);
 }
 
 /** Creates the Event recorder. Its failures never block a review. */
