@@ -70,12 +70,14 @@ async function expectNothingNew({ etcd }: Stage): Promise<void> {
 
 /** Runs the upgrade while both clusters take writes, and checks the one that had no protection. */
 async function upgrade(stage: Stage, command: string, check: (other: Stage) => Promise<void>): Promise<string> {
+  const { image } = stage.platform;
+  assert.ok(image, 'an upgrade needs the new image');
   const other = { ...stage, etcd: await startUnprotectedEtcd(stage) };
   const writers = [new Writer(stage.etcd), new Writer(other.etcd)];
   for (const writer of writers) writer.start();
   const old = new Set(stage.guard.pods.keys());
   const reviews = await underReviews(stage, async () => {
-    await new Terminal({ cwd: ROOT, env: { tag: stage.platform.image?.version } }).paste(command);
+    await new Terminal({ cwd: ROOT, env: { tag: image.version } }).paste(command);
     await waitUntil('the old replicas are gone', () => [...old].every((name) => !stage.guard.pods.has(name)));
     await awaitGuardReady(stage);
   });
@@ -97,6 +99,6 @@ export const UPGRADES: readonly Scenario[] = [
     purpose: "with the changelog's values, it protects nothing new",
     installation: installLatestRelease,
     changesInstallation: true,
-    run: (stage) => upgrade(stage, readBlock('CHANGELOG.md:keep-helm'), expectNothingNew),
+    run: (stage) => upgrade(stage, readBlock('CHANGELOG.md:keep-with-helm'), expectNothingNew),
   },
 ];
