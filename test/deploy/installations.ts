@@ -25,8 +25,11 @@ export const COMPONENTS = putInOrder(
 
 /** Applies the only rule of order: `monitoring` first, and `audit-mode` last. */
 export function putInOrder(components: readonly string[]): readonly string[] {
-  const getRank = (name: string) => Number(name === 'audit-mode') - Number(name === 'monitoring');
   return components.toSorted((one, other) => getRank(one) - getRank(other));
+}
+
+function getRank(component: string): number {
+  return Number(component === 'audit-mode') - Number(component === 'monitoring');
 }
 
 /** The key omits the namespace, because kind and name are unique in etcd-guard's manifests. */

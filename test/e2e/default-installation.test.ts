@@ -1,3 +1,4 @@
+/* oxlint-disable vitest/expect-expect -- expectProtected has the assertions */
 // Each way to install etcd-guard must protect etcd without any further step.
 import { afterAll, afterEach, beforeAll, beforeEach, expect, inject, test } from 'vitest';
 import { z } from 'zod';
@@ -53,6 +54,10 @@ async function expectProtected(namespace: string): Promise<void> {
   await expectDenied(`namespace ${namespace}`, /Reason: DeletionProtected/);
   for (const { name } of etcd.members) await expectDenied(`pvc data-${name} -n ${namespace}`, /Reason: \w+/);
   await expect.poll(() => tryToDelete(`pod etcd-1 -n ${namespace}`), POLL).toContain('"etcd-1" deleted');
+}
+
+async function expectLeaderUnprotected(namespace: string): Promise<void> {
+  expect(await tryToDelete(`pod etcd-0 -n ${namespace}`)).toContain('"etcd-0" deleted');
 }
 
 /** Stands in for cert-manager: registers its kinds, and then issues and injects what the applied objects ask for. */
@@ -121,7 +126,7 @@ describeNightly('an upgrade with kustomize from 0.9.0', () => {
       'kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard init -n manual | kubectl apply -f -',
     );
     await expectDenied(LEADER, /Reason: LeaderProtected/);
-    expect(await tryToDelete('pod etcd-0 -n found')).toContain('"etcd-0" deleted');
+    await expectLeaderUnprotected('found');
   }, TIMEOUT_MS);
 
   /** Applies the directory, and checks until the old replicas are gone that the manual protection has no gap. */
@@ -146,14 +151,13 @@ describeNightly('an upgrade with kustomize from 0.9.0', () => {
   test(
     "protects nothing new after the changelog's step",
     async () => {
-      const components = ['no-auto-protect', 'no-deletion-protection', 'failure-policy-ignore'];
-      const paths = components.map((name) => `../deploy/webhook/components/${name}`);
-      await checkout.write('local/kustomization.yaml', JSON.stringify({ resources: ['../deploy'], components: paths }));
+      const components = readBlock('CHANGELOG.md:keep-with-kustomize');
+      await checkout.write('local/kustomization.yaml', `resources: [../deploy]\n${components}`);
       await upgrade('local');
       const patch = 'patch namespaces --as=system:serviceaccount:etcd-guard:etcd-guard';
       expect(await checkout.show(`kubectl auth can-i ${patch}`)).toMatch(/^no$/m);
       expect(await checkout.paste('kubectl get etcdguards -n found -o name')).toBe('');
-      expect(await tryToDelete('pod etcd-0 -n found')).toContain('"etcd-0" deleted');
+      await expectLeaderUnprotected('found');
     },
     TIMEOUT_MS,
   );

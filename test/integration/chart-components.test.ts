@@ -1,3 +1,4 @@
+/* oxlint-disable vitest/expect-expect -- expectSameAsChart has the assertions */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

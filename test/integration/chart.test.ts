@@ -127,8 +127,8 @@ describe('the chart', () => {
     expect(Object.keys(properties).toSorted()).toEqual(Object.keys(defaults).toSorted());
     for (const [name, value] of Object.entries(defaults)) {
       const fields = properties[name]?.properties;
-      if (fields !== undefined)
-        expect(Object.keys(fields).toSorted()).toEqual(Object.keys(names.parse(value)).toSorted());
+      if (fields === undefined) continue;
+      expect(Object.keys(fields).toSorted()).toEqual(Object.keys(names.parse(value)).toSorted());
     }
   });
 

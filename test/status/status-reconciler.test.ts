@@ -974,7 +974,7 @@ describe('names without "etcd", when the webhook fails closed only for names wit
     [WAITS_FOR_GUARD, NEED_NOT_WAIT, 'Fail', 'Accepted'],
     [NOT_HEALING, HEALING, 'Ignore', 'NoEtcdInName'],
     [NOT_HEALING, HEALING, 'Fail', 'Accepted'],
-  ])('depend on the other half: %s is closed, and %s with %s is %s', async (closed, other, policy, reason) => {
+  ])('depend on the other half: %s is closed, and %s with %s is %s', async (closed, other, second, reason) => {
     const { webhooks, ...others } = webhookObject();
     const buildHalf = (name: string, failurePolicy: string) => ({
       ...webhooks[0],
@@ -982,7 +982,7 @@ describe('names without "etcd", when the webhook fails closed only for names wit
       matchConditions: [{ name, expression: 'true' }],
     });
     const byBudget = { ...webhooks[0], failurePolicy: 'Ignore' };
-    api.put({ ...others, webhooks: [buildHalf(closed, 'Fail'), buildHalf(other, policy), byBudget] });
+    api.put({ ...others, webhooks: [buildHalf(closed, 'Fail'), buildHalf(other, second), byBudget] });
     addPodOnClaim('kv-3', 'data-3');
     await start();
     expect(listConditions()).toContain(`Accepted=True/${reason}`);
