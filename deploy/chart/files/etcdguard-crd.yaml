@@ -773,10 +773,10 @@ spec:
                     gaps:
                       type: array
                       description: >-
-                        The periods whose requests may be missing, because etcd-guard was down for minutes or
-                        did not record, or the webhook was not registered for the namespace. A webhook that
-                        the API server can't reach causes no gap. If there are too many gaps, the oldest are
-                        joined.
+                        The periods whose requests may be missing, because etcd-guard was down for minutes
+                        or did not record, or the webhook was not registered for the namespace. A webhook
+                        that the API server can't reach causes no gap. If there are too many gaps, the
+                        oldest are joined.
                       items:
                         type: object
                         properties:
