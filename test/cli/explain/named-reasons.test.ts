@@ -55,10 +55,10 @@ const policySchema = z.object({
 });
 
 test.each([
-  ['role-floor', 'LeaderProtected'],
-  ['deletion-protection', 'DeletionProtected'],
-])('each message of the policy %s names %s before any command', (component, reason) => {
-  const file = new URL(`../../../deploy/webhook/components/${component}/policy.yaml`, import.meta.url);
+  ['components/role-floor/policy.yaml', 'LeaderProtected'],
+  ['80-deletion-protection.yaml', 'DeletionProtected'],
+])('each message of the policy in %s names %s before any command', (path, reason) => {
+  const file = new URL(`../../../deploy/webhook/${path}`, import.meta.url);
   const { validations } = policySchema.parse(parseAllDocuments(readFileSync(file, 'utf8'))[0]?.toJS()).spec;
   expect(validations).not.toEqual([]);
   for (const text of validations.flatMap(({ message, messageExpression }) => [
