@@ -10,9 +10,10 @@ autoProtect:
   # client certificate or a password.
   secrets: false
   # What happens while no replica responds in time, in namespaces that auto-protect has labelled. `Ignore` allows
-  # deletions and evictions without a check. `FailForEtcd` denies the deletion of etcd's running pods, but an eviction
-  # or a PVC's deletion only if the pod or PVC has `etcd` in its name. `Fail` also denies other evictions and PVC
-  # deletions. For PVCs, this value also applies in namespaces that you have labelled yourself.
+  # deletions and evictions without a check. `FailForEtcd` denies the deletion of etcd's running pods, the eviction of
+  # a pod whose name contains `etcd` or ends in an ordinal, and the deletion of a PVC with `etcd` in its name or in a
+  # label's value. `Fail` also denies other evictions and PVC deletions. For PVCs, this value also applies in namespaces
+  # that you have labelled yourself.
   failurePolicy: FailForEtcd
   # Turns on deletion protection in the EtcdGuards that auto-protect creates. Their PVCs and namespaces can then be
   # deleted only after you turn deletion protection off. Turn this off where automation deletes etcd clusters.

@@ -151,7 +151,8 @@ webhooks:
     matchConditions:
       - name: waits-for-guard
         expression: >-
-          oldObject.metadata.name.contains('etcd') &&
+          (oldObject.metadata.name.contains('etcd') ||
+          has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) &&
           !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
           !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
           oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
@@ -232,7 +233,7 @@ webhooks:
           !oldObject.metadata.ownerReferences.exists(owner, owner.kind == 'Job' && has(owner.controller) && owner.controller)
       - name: waits-for-guard
         expression: >-
-          request.operation != 'DELETE' ? (has(request.name) && request.name.contains('etcd')) :
+          request.operation != 'DELETE' ? (has(request.name) && request.name.matches('etcd|-[0-9]{1,3}$')) :
           !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
           !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
           oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
@@ -342,7 +343,8 @@ webhooks:
     matchConditions:
       - name: waits-for-guard
         expression: >-
-          oldObject.metadata.name.contains('etcd') &&
+          (oldObject.metadata.name.contains('etcd') ||
+          has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) &&
           !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
           !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
           oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
@@ -401,7 +403,7 @@ webhooks:
           !oldObject.metadata.ownerReferences.exists(owner, owner.kind == 'Job' && has(owner.controller) && owner.controller)
       - name: need-not-wait-for-guard
         expression: >-
-          !(request.operation != 'DELETE' ? (has(request.name) && request.name.contains('etcd')) :
+          !(request.operation != 'DELETE' ? (has(request.name) && request.name.matches('etcd|-[0-9]{1,3}$')) :
           !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
           !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
           oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
@@ -458,7 +460,8 @@ webhooks:
     matchConditions:
       - name: need-not-wait-for-guard
         expression: >-
-          !(oldObject.metadata.name.contains('etcd') &&
+          !((oldObject.metadata.name.contains('etcd') ||
+          has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) &&
           !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
           !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
           oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
@@ -549,7 +552,8 @@ webhooks:
     matchConditions:
       - name: need-not-wait-for-guard
         expression: >-
-          !(oldObject.metadata.name.contains('etcd') &&
+          !((oldObject.metadata.name.contains('etcd') ||
+          has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) &&
           !(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
           !(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
           oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&

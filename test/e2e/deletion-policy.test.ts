@@ -14,6 +14,7 @@ import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { until } from '../harness/processes/until.ts';
+import { isSpare, type Reported } from '../model/spare-claims.ts';
 
 const POLICY = 'deletion-protection.etcd-guard.io';
 const FAIL_CLOSED_COPY = 'deletion-protection-or-missing-crd.etcd-guard.io';
@@ -40,6 +41,8 @@ interface Setup {
   readonly claim?: Fields;
   readonly phase?: string;
   readonly record?: Fields;
+  /** More entries of `status.volumes`. */
+  readonly otherRecords?: Fields;
 }
 
 /** The paths of an etcd's objects. */
@@ -89,7 +92,7 @@ async function addEtcd(namespace: string, name: string, setup: Setup): Promise<E
       policy: { deletionProtection: true, ...setup.policy },
     },
   });
-  const volumes = { [metadata.uid ?? '']: { ...RECORD, claim: metadata.name, ...setup.record } };
+  const volumes = { [metadata.uid ?? '']: { ...RECORD, claim: metadata.name, ...setup.record }, ...setup.otherRecords };
   const status = { volumes, lastCheckTime: LAST_CHECK, ...setup.status };
   await admin.patch(`${guards}/${name}/status`, { status });
   return { namespace: `/api/v1/namespaces/${namespace}`, guard: `${guards}/${name}`, claim };
@@ -131,6 +134,129 @@ function breakGlass(reason: string, end?: string): Setup {
   const annotations = { [BREAK_GLASS_ANNOTATION]: reason, [BREAK_GLASS_UNTIL_ANNOTATION]: end };
   return { claim: { annotations } };
 }
+
+const HEALTHY: Reported = { isHealthy: true, raftIndex: 7 };
+const DOWN: Reported = { isHealthy: false, raftIndex: 7 };
+
+/** A member in the status, and the record of its PVC. */
+type Voter = Reported & { readonly member?: Fields; readonly record?: Fields };
+
+/** An etcd with a leader, whose first voter has the PVC. That PVC has no "etcd" in its name. */
+function withVoters(voters: readonly Voter[], claim: Fields = {}): Setup {
+  const members = voters.map(({ isHealthy, member }, at) => ({
+    id: `a${at}`,
+    role: 'Follower',
+    health: isHealthy ? 'Healthy' : 'Unknown',
+    ...member,
+  }));
+  const [own, ...others] = voters.map(({ raftIndex, record }, at) => ({
+    ...RECORD,
+    claim: `data-kv-${at}`,
+    member: `a${at}`,
+    raftIndex: String(raftIndex),
+    ...record,
+  }));
+  return {
+    claim: { name: 'data-kv-0', ...claim },
+    record: own ?? {},
+    otherRecords: Object.fromEntries(others.map((record, at) => [`uid-${at}`, record])),
+    status: { leader: 'kv-1', members, voters: members.filter(({ role }) => role !== 'Learner').length },
+  };
+}
+
+describe('the deletion protection policy, for a PVC of an etcd that has a leader', { timeout: 120_000 }, () => {
+  const ALL_HEALTHY = [HEALTHY, HEALTHY, HEALTHY];
+  const LABELLED = { labels: { 'app.kubernetes.io/name': 'my-etcd' } };
+  const EXPIRED = breakGlass('x', '2020-01-01T00:00:00Z').claim;
+  const PASSES = /^$/;
+  const RETRY = /was healthy at etcd-guard's last check.* retry for a minute.* Reason: DeletionProtected/;
+  const LAST_COPY = /may hold the last good copy.* Reason: DeletionProtected/;
+  const TOO_FEW = /too few other members were healthy.* Reason: DeletionProtected/;
+  const downBeside = (other: Voter): Setup => withVoters([DOWN, other, other]);
+  const MOVED: Voter = { ...HEALTHY, record: { member: 'a0', raftIndex: '8' } };
+  const withIndexes = (own: string, others: string): Setup => {
+    const other = { ...HEALTHY, record: { raftIndex: others } };
+    return withVoters([{ ...DOWN, record: { raftIndex: own } }, other, other]);
+  };
+
+  test.each<[string, Setup, RegExp]>([
+    ['of a healthy member', withVoters(ALL_HEALTHY), RETRY],
+    ['with "etcd" in the value of a label', withVoters(ALL_HEALTHY, LABELLED), PASSES],
+    ['with "etcd" only in the key of a label', withVoters(ALL_HEALTHY, { labels: { etcd: 'yes' } }), RETRY],
+    ['with break-glass', withVoters(ALL_HEALTHY, breakGlass('x').claim), PASSES],
+    // Each of the next three makes the PVC's webhook fail open.
+    [
+      'with that label, and an expired break-glass',
+      withVoters(ALL_HEALTHY, { ...LABELLED, ...EXPIRED }),
+      /retry.*it ended at/,
+    ],
+    [
+      'with that label, and a blank break-glass',
+      withVoters(ALL_HEALTHY, { ...LABELLED, ...breakGlass(' ').claim }),
+      RETRY,
+    ],
+    ['labelled disabled', withVoters(ALL_HEALTHY, { name: 'data-etcd-0', labels: { [LABEL]: 'disabled' } }), RETRY],
+    ['in a namespace labelled disabled', { ...withVoters(ALL_HEALTHY), labels: { [LABEL]: 'disabled' } }, PASSES],
+    ['without deletion protection', { ...withVoters(ALL_HEALTHY), policy: { deletionProtection: false } }, PASSES],
+    ['that is Lost', { ...withVoters(ALL_HEALTHY), phase: 'Lost' }, PASSES],
+    ['of a member that is down', downBeside(HEALTHY), PASSES],
+    ['of an unhealthy member', withVoters([{ ...DOWN, member: { health: 'Unhealthy' } }, HEALTHY, HEALTHY]), PASSES],
+    ['of a learner', withVoters([{ ...HEALTHY, member: { role: 'Learner' } }, HEALTHY]), PASSES],
+    ['of a removed member', withVoters([{ ...DOWN, record: { removed: true } }, DOWN, HEALTHY]), PASSES],
+    ['of the second of two members that are down', withVoters([DOWN, DOWN, HEALTHY]), TOO_FEW],
+    ['of one of two members that are down among five', withVoters([DOWN, DOWN, ...ALL_HEALTHY]), PASSES],
+    ['beside a voter and a learner', withVoters([DOWN, HEALTHY, { ...HEALTHY, member: { role: 'Learner' } }]), TOO_FEW],
+    ['beside members of another cluster', downBeside({ ...HEALTHY, record: { clusterId: 'c2' } }), LAST_COPY],
+    ['beside members without a PVC', downBeside({ ...HEALTHY, record: { claim: undefined } }), LAST_COPY],
+    ['beside a raft index with more digits', downBeside({ ...HEALTHY, raftIndex: 10 }), PASSES],
+    ['with the highest raft index that can be stored', withIndexes('9'.repeat(20), '7'), LAST_COPY],
+    [
+      'beside a raft index that is lower by one in 2^53',
+      withIndexes('9007199254740993', '9007199254740992'),
+      LAST_COPY,
+    ],
+    ['beside a raft index with fewer digits', withIndexes('10', '9'), LAST_COPY],
+    ['beside members without an id', downBeside({ ...HEALTHY, member: { id: undefined } }), TOO_FEW],
+    // The status does not show which of a member's PVCs is in use. After a restore, it is the one with the lower index.
+    [
+      'of a member that has a newer record on another PVC',
+      withVoters([HEALTHY, HEALTHY, MOVED]),
+      /moved to another PVC/,
+    ],
+    ['whose status lists no members', { claim: { name: 'data-kv-0' }, status: { leader: 'kv-1' } }, TOO_FEW],
+  ])('decides about one %s', async (_what, setup, answer) => {
+    const etcd = await createEtcd(setup);
+    await settle();
+    expect(await tryDelete(etcd.claim)).toMatch(answer);
+  });
+
+  test('agrees with the model on each status of three voters', async () => {
+    const kinds = [HEALTHY, DOWN].flatMap((kind) => [6, 7, 8].map((raftIndex) => ({ ...kind, raftIndex })));
+    const pairs = kinds.flatMap((first, at) => kinds.slice(at).map((second) => [first, second]));
+    const cases = [HEALTHY, DOWN].flatMap((own) => pairs.map((others) => ({ own, others })));
+    const claims: string[] = [];
+    for (const { own, others } of cases) claims.push((await createEtcd(withVoters([own, ...others]))).claim);
+    await settle();
+    const answers = await Promise.all(claims.map((claim) => tryDelete(claim)));
+    expect(cases.map((one, at) => ({ ...one, passes: answers[at] === '' }))).toEqual(
+      cases.map(({ own, others }) => ({ own, others, passes: isSpare(own, others) })),
+    );
+  });
+
+  // An expression that exceeds the limit is an error, which the policy ignores.
+  test("stays within CEL's cost limit with 3,000 old PVCs, nine voters and 1,000 labels", async () => {
+    const labels = Object.fromEntries(Array.from({ length: 1_000 }, (_, at) => [`key-${at}`, 'x'.repeat(63)]));
+    const setup = withVoters([DOWN, ...Array.from({ length: 8 }, () => ({ ...HEALTHY, raftIndex: 6 }))], { labels });
+    const old = Array.from({ length: 3_000 }, (_, at) => [
+      `old-${at}`,
+      { ...RECORD, raftIndex: '1', claim: `old-${at}` },
+    ]);
+    const etcd = await createEtcd({ ...setup, otherRecords: { ...setup.otherRecords, ...Object.fromEntries(old) } });
+    await settle();
+    expect(await tryDelete(etcd.claim)).toMatch(LAST_COPY);
+    await api.admin.patch(`${etcd.guard}/status`, { status: { volumes: null } });
+  });
+});
 
 describe('the deletion protection policy, while etcd-guard is not running', { timeout: 120_000 }, () => {
   const LEADS = { leader: 'etcd-0' };

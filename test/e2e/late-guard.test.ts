@@ -122,6 +122,9 @@ const JOB = { apiVersion: 'batch/v1', kind: 'Job', name: 'backup', uid: 'none', 
 const PODS: Readonly<Record<string, { metadata?: object; spec?: object; status?: object }>> = {
   'etcd-0': {},
   'kv-0': {},
+  'kv-999': {},
+  'kv-2024': {},
+  'kv-0-x7k2p': {},
   'etcd-on-claim': { spec: ON_CLAIM },
   'on-empty-dir': { spec: ON_EMPTY_DIR },
   'disruption-target': {
@@ -150,7 +153,9 @@ const CLAIMS = {
   'data-etcd-1': BREAK_GLASS,
   'data-etcd-2': DISABLED,
   'data-etcd-3': { annotations: { a: 'b' }, labels: { a: 'b' } },
+  'data-kv-0': { labels: { a: 'b', chart: 'my-etcd-1.0' } },
   'data-postgres-0': {},
+  'data-postgres-1': { labels: { 'etcd.example.com/key': 'b' } },
 };
 
 const ACCOUNT = 'system:serviceaccount:kube-system:';
@@ -185,8 +190,11 @@ const CLOSED: readonly Case[] = [
   ['alice', 'delete pod', 'disruption-target'],
   ['alice', 'evict pod', 'etcd-0'],
   ['alice', 'evict pod', 'etcd-crashed'],
+  ['alice', 'evict pod', 'kv-0'],
+  ['alice', 'evict pod', 'kv-999'],
   ['alice', 'delete claim', 'data-etcd-0'],
   ['alice', 'delete claim', 'data-etcd-3'],
+  ['alice', 'delete claim', 'data-kv-0'],
   ['alice', 'delete collection of', 'persistentvolumeclaims/data-etcd-0'],
   [`${ACCOUNT}generic-garbage-collector`, 'delete claim', 'data-etcd-0'],
 ];
@@ -203,7 +211,8 @@ const OPEN_IF_AUTO: readonly Case[] = [
   [`${ACCOUNT}node-controller`, 'delete pod', 'no-conditions'],
   ['system:kube-controller-manager', 'delete pod', 'not-ready'],
   ['alice', 'evict pod', 'web'],
-  ['alice', 'evict pod', 'kv-0'],
+  ['alice', 'evict pod', 'kv-2024'],
+  ['alice', 'evict pod', 'kv-0-x7k2p'],
 ];
 const OPEN_EVERYWHERE: readonly Case[] = [
   [`${ACCOUNT}node-controller`, 'delete pod', 'etcd-on-claim'],
@@ -211,6 +220,7 @@ const OPEN_EVERYWHERE: readonly Case[] = [
   ['alice', 'delete claim', 'data-etcd-1'],
   ['alice', 'delete claim', 'data-etcd-2'],
   ['alice', 'delete claim', 'data-postgres-0'],
+  ['alice', 'delete claim', 'data-postgres-1'],
   [`${ACCOUNT}namespace-controller`, 'delete collection of', 'persistentvolumeclaims/data-etcd-0'],
 ];
 
@@ -355,7 +365,7 @@ describe('while etcd-guard is down', { timeout: 120_000 }, () => {
     await cluster.upgrade('autoProtect.failurePolicy=Fail', 'restarts.enabled=true');
     await expect.poll(tryRestart, POLL).toContain('failed calling webhook');
     const others: readonly Case[] = [
-      ['alice', 'evict pod', 'kv-0'],
+      ['alice', 'evict pod', 'kv-0-x7k2p'],
       ['alice', 'delete claim', 'data-postgres-0'],
     ];
     for (const request of [...CLOSED, ...others]) {

@@ -100,16 +100,16 @@ oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled')
 {{- end }}
 
 {{- /*
-The request about a pod fails closed with FailForEtcd. For an eviction, the pod's name contains "etcd", because the
-request shows nothing else about the pod. For a deletion, the pod has a running container and looks like etcd, and none
-of these exceptions applies:
+The request about a pod fails closed with FailForEtcd. For an eviction, the pod's name contains "etcd" or ends in an
+ordinal, because the request shows nothing else about the pod. src/kubernetes/guards/fails-closed.ts makes the same test.
+For a deletion, the pod has a running container and looks like etcd, and none of these exceptions applies:
 - The pod has an override, or Kubernetes is moving it.
 - The caller is the namespace controller or the pod garbage collector, which only clean up.
 - The caller is the node controller, and the pod is not Ready. On a dead node, a pod still shows a running container.
   If controllers don't use separate service accounts, that caller is system:kube-controller-manager.
 */}}
 {{- define "etcd-guard.cel.podWaitsForGuard" -}}
-request.operation != 'DELETE' ? (has(request.name) && request.name.contains('etcd')) :
+request.operation != 'DELETE' ? (has(request.name) && request.name.matches('etcd|-[0-9]{1,3}$')) :
 {{ include "etcd-guard.cel.hasNoOverride" . }} &&
 !(has(request.userInfo.username) && request.userInfo.username in
 ['system:serviceaccount:kube-system:namespace-controller', 'system:serviceaccount:kube-system:pod-garbage-collector']) &&
@@ -126,9 +126,14 @@ has(one.state) && has(one.state.running)) &&
 ({{ include "etcd-guard.cel.hasSignOfEtcd" "oldObject" }})
 {{- end }}
 
-{{- /* The deletion of a PVC fails closed with FailForEtcd. request.name is empty when a collection is deleted. */}}
+{{- /*
+The deletion of a PVC fails closed with FailForEtcd. The policy in _deletion-protection.tpl keeps the protected PVCs that
+this does not match, so that none depends on a webhook that fails open. src/kubernetes/guards/fails-closed.ts makes the
+same test. request.name is empty when a collection is deleted.
+*/}}
 {{- define "etcd-guard.cel.claimWaitsForGuard" -}}
-oldObject.metadata.name.contains('etcd') &&
+(oldObject.metadata.name.contains('etcd') ||
+has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) &&
 {{ include "etcd-guard.cel.hasNoOverride" . }} &&
 !(has(request.userInfo.username) && request.userInfo.username == 'system:serviceaccount:kube-system:namespace-controller')
 {{- end }}

@@ -73,6 +73,34 @@ variables:
     expression: >-
       variables.isGarbageCollector &&
       !variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false)
+  - name: waitsForGuard
+    expression: >-
+      {{- include "etcd-guard.cel.claimWaitsForGuard" . | nindent 6 }}
+  - name: volumes
+    expression: variables.guard.status.volumes
+  - name: record
+    expression: variables.volumes[variables.target.metadata.uid]
+  - name: healthyVoters
+    expression: >-
+      variables.guard.status.?members.orValue([]).filter(one,
+      has(one.id) && one.health == 'Healthy' && one.?role.orValue('') != 'Learner').map(one, one.id)
+  # The status may be old. If the PVCs of a quorum are kept, one of them also has each write that was made since.
+  - name: hasHealthyQuorum
+    expression: 2 * size(variables.healthyVoters) > variables.guard.status.?voters.orValue(0)
+  # Members that came back empty are healthy too. The raft indexes are compared as text, because uint() fails on some that
+  # the CRD accepts, and the policy ignores an expression that fails.
+  - name: isDataOnHealthyVoter
+    expression: >-
+      variables.volumes.exists(uid, has(variables.volumes[uid].claim) &&
+      variables.volumes[uid].member in variables.healthyVoters &&
+      variables.volumes[uid].clusterId == variables.record.clusterId &&
+      (size(variables.volumes[uid].raftIndex) == size(variables.record.raftIndex) ?
+      variables.volumes[uid].raftIndex >= variables.record.raftIndex :
+      size(variables.volumes[uid].raftIndex) > size(variables.record.raftIndex)))
+  - name: isSpare
+    expression: >-
+      variables.record.?removed.orValue(false) ||
+      !(variables.record.member in variables.healthyVoters) && variables.hasHealthyQuorum && variables.isDataOnHealthyVoter
   # The remaining variables are used in the messages. The API server accepts no line break in a message, so each
   # message names its reason before its commands.
   - name: cluster
@@ -126,13 +154,15 @@ validations:
       'This EtcdGuard keeps the PVCs of ' + variables.cluster + ', which has deletion protection.
       Reason: DeletionProtected. To leave them unprotected, first ' + variables.lift
       {{- end }}
-  # While etcd has a leader, the webhook decides about PVCs, so that a member can still be replaced.
+  # While etcd has a leader, a member can be replaced. A PVC whose webhook fails closed is left to that webhook, which
+  # asks etcd. Any other PVC reaches its webhook only if the last status shows that etcd can spare it.
   - expression: >-
       !variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() ||
       variables.isNamespaceTerminating ||
       variables.hasBreakGlass ||
       !variables.isKeptFromCollector &&
-      (variables.target.?status.?phase.orValue('') == 'Lost' || has(variables.guard.status.leader) && variables.isReviewed)
+      (variables.target.?status.?phase.orValue('') == 'Lost' ||
+      has(variables.guard.status.leader) && variables.isReviewed && (variables.waitsForGuard || variables.isSpare))
     reason: Forbidden
     messageExpression: >-
       {{- if eq .Values.mode "audit" }}
@@ -148,7 +178,15 @@ validations:
       !has(variables.guard.status.leader) ? 'is stopped or has no leader. If etcd has lost its quorum, keep its PVCs,
       undo any scale-down, and follow docs/repair/lost-quorum.md instead. ' :
       variables.isKeptFromCollector ? 'its member is not known to be removed from etcd. ' :
-      'its namespace lacks the label by which etcd-guard is asked. ') +
+      !variables.isReviewed ? 'its namespace lacks the label by which etcd-guard is asked. ' :
+      variables.record.member in variables.healthyVoters ?
+      'its member was healthy at etcd-guard\'s last check. If the member has just failed or been removed, retry for a
+      minute. If it has moved to another PVC, give this PVC the label etcd-guard.io/runs=etcd, so that etcd-guard checks
+      the deletion. To replace a member, follow docs/repair/members.md. ' :
+      !variables.hasHealthyQuorum ?
+      'too few other members were healthy at etcd-guard\'s last check. Retry once a quorum of them is healthy. ' :
+      'may hold the last good copy: no healthy member\'s PVC is known to have its data. If the others came back empty,
+      keep this PVC, and follow docs/repair/lost-quorum.md instead. ') +
       ('etcd-guard.io/break-glass' in variables.annotations ?
       'Its break-glass is not active: ' + variables.breakGlassProblem + '. ' : '') +
       'Reason: DeletionProtected. ' +

@@ -216,6 +216,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       '… which has deletion protection',
       'You can stop etcd, but to delete its data you have to turn deletion protection off first (docs/protect/deletion-protection.md).',
+      'If the message says that the member was healthy at the last check, and the member has just failed or been removed, retry for a minute.',
       'If you deleted etcd by mistake, apply its manifests again. It restarts with the data on its PVCs.',
       'If you mean to delete the data: `kubectl patch etcdguard NAME -n NS --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\'`, then retry. Turn deletion protection on again if you keep this cluster.',
       'If Argo CD or Flux manages the EtcdGuard, set deletionProtection: false in Git instead. Let that commit sync, and delete etcd in a later commit.',
