@@ -23,6 +23,7 @@ import { readWebhookScope } from '../kubernetes/guards/protection.ts';
 import { readProtection } from '../kubernetes/guards/unprotected-pods.ts';
 import { createOperatorCheck } from '../kubernetes/members/operator-check.ts';
 import { readUnprotectedClaims } from '../status/deletion-protection.ts';
+import { readMissedClaims } from '../status/missed-names.ts';
 import { buildGuardSnapshot } from '../status/guard-snapshot.ts';
 import { readLeftovers } from '../status/leftovers/read.ts';
 import { NodeCache } from '../status/placement.ts';
@@ -175,9 +176,10 @@ function createStatusSource(
       const scope = readWebhookScope(configurationApi, webhookConfiguration);
       const pods = resolved.snapshot?.livePods ?? [];
       const protection = await readProtection(reader.api, namespace, scope, pods);
-      const [nodes, unprotectedClaims, leftovers] = await Promise.all([
+      const [nodes, unprotectedClaims, missedClaims, leftovers] = await Promise.all([
         nodeCache.read(pods),
         readUnprotectedClaims(resolved),
+        readMissedClaims(resolved),
         readLeftovers(resolved),
       ]);
       const guardWithContext = {
@@ -185,6 +187,7 @@ function createStatusSource(
         namespaceGuards: listGuards(),
         nodes,
         unprotectedClaims,
+        missedClaims,
         leftovers,
         ...protection,
       };

@@ -4,17 +4,14 @@ import type { ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluste
 import { getDeletionProtection, listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
 import type { EtcdGuard } from '../kubernetes/guards/guard-resource.ts';
 import type { Protection } from '../kubernetes/guards/unprotected-pods.ts';
-import { getClaimNames } from '../kubernetes/members/claims.ts';
-import { getMemberPort } from '../kubernetes/members/live-pod.ts';
-import { formatNames } from '../decision/messages/format.ts';
 import {
   buildFalseCondition,
   buildTrueCondition,
   buildUnknownCondition,
   type ConditionState,
 } from '../kubernetes/api/metav1.ts';
-import { describeChartUpgrade } from '../text/chart-value.ts';
 import type { Leftovers } from './leftovers/leftovers.ts';
+import { describeMissedNames } from './missed-names.ts';
 import type { Placement } from './placement.ts';
 import type { CachedGuard } from './watched-guards.ts';
 
@@ -36,6 +33,8 @@ interface GuardContext extends Protection {
   readonly nodes?: Placement['nodes'];
   /** The result of `readUnprotectedClaims`. */
   readonly unprotectedClaims?: UnprotectedClaims;
+  /** The result of `readMissedClaims`. */
+  readonly missedClaims?: readonly string[];
   /** The result of `readLeftovers`. */
   readonly leftovers?: Leftovers;
 }
@@ -48,7 +47,7 @@ export interface AcceptedCondition extends ConditionState {
 
 /** Builds the Accepted condition, which says whether the spec can protect its pods. */
 export function buildAcceptedCondition(resolved: GuardWithContext): AcceptedCondition {
-  const { guard, problem, snapshot, protectionGap, closedByName } = resolved;
+  const { guard, problem, snapshot, protectionGap } = resolved;
   if (guard === null) return buildFalseCondition('Invalid', problem);
   if (guard.spec.suspend === true) return checkOverlap(resolved) ?? buildSuspendedCondition();
   if (protectionGap !== null) return buildFalseCondition(protectionGap.reason, protectionGap.message);
@@ -57,7 +56,7 @@ export function buildAcceptedCondition(resolved: GuardWithContext): AcceptedCond
     return buildFalseCondition('NoPodSelected', describeNoPodSelected(formatSelector(guard.spec.selector)));
   }
   const accepted = checkSpecWarnings(guard, snapshot);
-  return checkOverlap(resolved) ?? withMissedNames(accepted, guard, snapshot, closedByName);
+  return checkOverlap(resolved) ?? withMissedNames(accepted, snapshot, resolved);
 }
 
 /**
@@ -66,19 +65,13 @@ export function buildAcceptedCondition(resolved: GuardWithContext): AcceptedCond
  */
 function withMissedNames(
   accepted: AcceptedCondition,
-  { spec }: EtcdGuard,
   { livePods }: ClusterSnapshot,
-  closedByName: Protection['closedByName'] = [],
+  { missedClaims = [], closedByName }: GuardContext,
 ): AcceptedCondition {
-  if (closedByName.length === 0) return accepted;
-  const pods = closedByName.includes('evictions') ? livePods.map(({ name }) => name) : [];
-  const claims = livePods.flatMap((pod) => getClaimNames(pod, getMemberPort(spec, pod)));
-  const missed = Object.entries({ evict: pods, 'delete the PVCs': claims }).flatMap(([action, names]) => {
-    const others = names.filter((name) => !name.includes('etcd'));
-    return others.length === 0 ? [] : [`${action} ${formatNames(others)}`];
-  });
-  if (missed.length === 0) return accepted;
-  const message = `${accepted.message}; but while etcd-guard is late or down, nothing stops a request to ${missed.join(' or to ')}, since "etcd" is not in these names: ${describeChartUpgrade('autoProtect.failurePolicy=Fail')} to deny those, too`;
+  const podNames = livePods.map(({ name }) => name);
+  const missed = describeMissedNames(podNames, missedClaims, closedByName);
+  if (missed === null) return accepted;
+  const message = `${accepted.message}; but ${missed}`;
   return accepted.reason === 'Accepted' ? buildTrueCondition('NoEtcdInName', message) : { ...accepted, message };
 }
 

@@ -15,6 +15,7 @@ import { parseTrialRecord, type TrialRecord } from '../kubernetes/guards/trial-r
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { Mode } from '../webhook/admission/mode.ts';
 import { readUnprotectedClaims } from './deletion-protection.ts';
+import { readMissedClaims } from './missed-names.ts';
 import { buildGuardStatus, getStoredWorkloadConditions } from './guard-snapshot.ts';
 import type { ClusterStatus, WorkloadConditions } from './cluster-status.ts';
 import { readDeletedOwnerCondition } from './deleted-owners.ts';
@@ -303,14 +304,17 @@ export class StatusReconciler {
     const pods = resolved.snapshot?.livePods ?? [];
     const { protectionGap, closedByName } = this.#namespaces.findProtection(guard.namespace, pods);
     const round = askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs });
-    const [roundResult, workload, Authenticated, nodes, unprotectedClaims, leftovers] = await Promise.all([
-      round,
-      this.#readWorkloadConditions(resolved, protectionGap, state, round),
-      readAuthenticatedCondition(resolved, round, { keepOpenMs }),
-      this.#nodes.read(pods),
-      readUnprotectedClaims(resolved),
-      readLeftovers(resolved, { writesStatus: true }),
-    ]);
+    const [roundResult, workload, Authenticated, nodes, unprotectedClaims, missedClaims, leftovers] = await Promise.all(
+      [
+        round,
+        this.#readWorkloadConditions(resolved, protectionGap, state, round),
+        readAuthenticatedCondition(resolved, round, { keepOpenMs }),
+        this.#nodes.read(pods),
+        readUnprotectedClaims(resolved),
+        readMissedClaims(resolved),
+        readLeftovers(resolved, { writesStatus: true }),
+      ],
+    );
     // Stop if the guard was deleted meanwhile. Going on would recreate its metrics.
     if (this.#states.get(key) !== state) return;
     const status = buildGuardStatus(
@@ -322,6 +326,7 @@ export class StatusReconciler {
         isInjectionInstalled,
         nodes,
         unprotectedClaims,
+        missedClaims,
         leftovers,
       },
       failure === undefined ? roundResult : null,

@@ -938,15 +938,21 @@ function closeByName(protect: string): void {
 }
 
 /** Adds a pod that keeps its data on a claim. */
-function addPodOnClaim(pod: string, claim: string): void {
+function addPodOnClaim(pod: string, claim: string, labels = {}): void {
+  api.put(claimObject(claim, { labels }));
   api.put(podObject(pod, { spec: claimingSpec(pod, claim) }));
 }
 
 describe('names without "etcd", when the webhook fails closed only for names with it,', () => {
+  beforeEach(() => {
+    api.put(guardObject({ spec: { policy: { deletionProtection: false } } }));
+  });
+
   test.each([
-    ['kv-3', 'data-etcd-3', 'request to evict kv-3, since'],
-    ['etcd-3', 'data-3', 'request to delete the PVCs data-3, since'],
-    ['kv-3', 'data-3', 'request to evict kv-3 or to delete the PVCs data-3, since'],
+    ['kv-x7k2p', 'data-etcd-3', 'request to evict kv-x7k2p, since'],
+    ['kv-2024', 'data-etcd-3', 'request to evict kv-2024, since'],
+    ['kv-3', 'data-3', 'request to delete the PVCs data-3, since'],
+    ['kv-x7k2p', 'data-3', 'request to evict kv-x7k2p or to delete the PVCs data-3, since'],
   ])('are reported in a condition, but not in REASON: pod %s on %s', async (pod, claim, message) => {
     closeByName('enabled');
     addPodOnClaim(pod, claim);
@@ -963,10 +969,10 @@ describe('names without "etcd", when the webhook fails closed only for names wit
     const { webhooks, ...others } = webhookObject();
     const matchConditions = [{ name: NOT_HEALING, expression: 'true' }];
     api.put({ ...others, webhooks: [{ ...webhooks[0], failurePolicy, matchConditions }] });
-    addPodOnClaim('kv-3', 'data-3');
+    addPodOnClaim('kv-x7k2p', 'data-3');
     await start();
     expect(listConditions()).toContain(`Accepted=True/${reason}`);
-    expect(readMessages()).not.toContain('evict kv-3');
+    expect(readMessages()).not.toContain('evict kv-x7k2p');
   });
 
   test.each([
@@ -983,26 +989,37 @@ describe('names without "etcd", when the webhook fails closed only for names wit
     });
     const byBudget = { ...webhooks[0], failurePolicy: 'Ignore' };
     api.put({ ...others, webhooks: [buildHalf(closed, 'Fail'), buildHalf(other, second), byBudget] });
-    addPodOnClaim('kv-3', 'data-3');
+    addPodOnClaim('kv-x7k2p', 'data-3');
     await start();
     expect(listConditions()).toContain(`Accepted=True/${reason}`);
   });
 
   test('are reported beside another warning', async () => {
     closeByName('enabled');
-    addPodOnClaim('kv-3', 'data-3');
+    addPodOnClaim('kv-x7k2p', 'data-3');
     api.put(guardObject({ spec: { members: { tls: { insecureSkipVerify: true } } } }));
     await start();
     expect(listConditions()).toContain('Accepted=True/CertificatesNotChecked');
-    expect(readMessages()).toContain('evict kv-3');
+    expect(readMessages()).toContain('evict kv-x7k2p');
   });
 
   test.each([
     ['there are none', 'enabled', 'etcd-3'],
-    ['that webhook covers only other namespaces', 'auto', 'kv-3'],
+    ['that webhook covers only other namespaces', 'auto', 'kv-x7k2p'],
   ])('are not reported when %s', async (_case, protect, pod) => {
     closeByName(protect);
     addPodOnClaim(pod, `data-${pod}`);
+    await start();
+    expect(listConditions()).toContain('Accepted=True/Accepted');
+  });
+
+  test.each([
+    ['a label of the PVC has "etcd"', { app: 'my-etcd' }, false],
+    ['the PVC has deletion protection', {}, true],
+  ])("are not reported when the pod's name ends in an ordinal, and %s", async (_case, labels, deletionProtection) => {
+    closeByName('enabled');
+    addPodOnClaim('kv-3', 'data-3', labels);
+    api.put(guardObject({ spec: { policy: { deletionProtection } } }));
     await start();
     expect(listConditions()).toContain('Accepted=True/Accepted');
   });

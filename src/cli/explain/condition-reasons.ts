@@ -278,9 +278,10 @@ const OTHER_REASONS: Explanations = {
   ],
   NoEtcdInName: [
     'accepted',
-    'With autoProtect.failurePolicy=FailForEtcd, evictions and PVC deletions are denied during an outage or timeout of etcd-guard only if the name of the pod or PVC contains "etcd". The message lists the pods and PVCs that would be allowed without a check. While etcd-guard responds, they are protected like any other.',
+    'The message lists the pods and PVCs that are not protected during an outage or timeout of etcd-guard. With autoProtect.failurePolicy=FailForEtcd, an eviction is then denied only if the name of the pod contains "etcd" or ends in an ordinal. Without deletion protection, the deletion of a PVC is denied only if its name or the value of a label contains "etcd".',
     `You can ${describeChartUpgrade('autoProtect.failurePolicy=Fail')} to deny all evictions and PVC deletions in these namespaces while etcd-guard is down.`,
     'Or give this etcd cluster a PodDisruptionBudget, which protects its quorum during drains.',
+    'For PVCs, turning deletion protection on is enough.',
   ],
   Accepted: [
     'all is well',

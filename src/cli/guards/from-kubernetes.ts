@@ -18,6 +18,7 @@ import { KubernetesSource } from '../../kubernetes/guards/kubernetes-source.ts';
 import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
 import { readProtection } from '../../kubernetes/guards/unprotected-pods.ts';
 import { readUnprotectedClaims } from '../../status/deletion-protection.ts';
+import { readMissedClaims } from '../../status/missed-names.ts';
 import { buildGuardSnapshot } from '../../status/guard-snapshot.ts';
 import { readLeftovers } from '../../status/leftovers/read.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
@@ -167,12 +168,21 @@ async function readGuards(
     const resolved = await reader.resolve(object, createTimeBudget(READ_TIMEOUT_MS, READ_TIMEOUT_MS));
     const pods = resolved.snapshot?.livePods ?? [];
     const protection = await readProtection(cachingApi, namespace, discoverWebhookScope(cachingApi), pods);
-    const [nodes, unprotectedClaims, leftovers] = await Promise.all([
+    const [nodes, unprotectedClaims, missedClaims, leftovers] = await Promise.all([
       nodeCache.read(pods),
       readUnprotectedClaims(resolved),
+      readMissedClaims(resolved),
       readLeftovers(resolved),
     ]);
-    return buildGuardSnapshot({ ...resolved, namespaceGuards, nodes, unprotectedClaims, leftovers, ...protection });
+    return buildGuardSnapshot({
+      ...resolved,
+      namespaceGuards,
+      nodes,
+      unprotectedClaims,
+      missedClaims,
+      leftovers,
+      ...protection,
+    });
   };
   const semaphore = new Semaphore(MAX_CONCURRENT_READS);
   // A second list, because the guards that are not shown may still overlap with those that are.

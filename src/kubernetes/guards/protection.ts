@@ -193,7 +193,7 @@ export function filtersForEtcdPods(scope: WebhookScope, { labels }: NamespaceLab
   return podWebhooks.every(({ matchConditions }) => matchConditions.some(({ name }) => name === LOOKS_LIKE_ETCD));
 }
 
-/** Returns the kinds of request that, while etcd-guard is down, are denied only if the object's name has `etcd`. */
+/** Returns the kinds of request that, while etcd-guard is down, are denied only for some objects (fails-closed.ts). */
 export function listClosedByName(scope: WebhookScope, { labels }: NamespaceLabels): ('evictions' | 'claims')[] {
   const webhooks = scope.webhooks.filter(({ namespaceSelector }) => matchesLabels(namespaceSelector, labels));
   const closed = webhooks.filter(({ failurePolicy }) => failurePolicy !== 'Ignore');

@@ -22,7 +22,7 @@ const SUGGESTED_LABEL = 'etcd-guard.io/runs=etcd';
 export interface Protection {
   /** Why their deletions are not reviewed. Null if they are reviewed, or if that is not known. */
   readonly protectionGap: ProtectionGap | null;
-  /** While etcd-guard is down, requests of these kinds are denied only for pods or PVCs with `etcd` in their name. */
+  /** While etcd-guard is down, requests of these kinds are denied only for the pods or PVCs that fails-closed.ts names. */
   readonly closedByName?: ReturnType<typeof listClosedByName> | undefined;
 }
 

@@ -37,9 +37,16 @@ const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
 };
 
 /** The e2e files whose outcome depends on the version of the API server. */
-const OLDEST = ['certificates', 'crd', 'deploy', 'installation', 'locks', 'webhook'].map(
-  (name) => `test/e2e/${name}.test.ts`,
-);
+const OLDEST = [
+  'certificates',
+  'crd',
+  'deletion-policy',
+  'deploy',
+  'installation',
+  'locks',
+  'other-names',
+  'webhook',
+].map((name) => `test/e2e/${name}.test.ts`);
 
 /** Files of tests, each with the parts that it needs. */
 export type Needs = readonly (readonly [file: string, parts: readonly string[]])[];

@@ -88,7 +88,7 @@ export class RecoverableEtcd {
     const container = {
       name: 'etcd',
       image: 'etcd:test',
-      args: ['--data-dir=/data/etcd'],
+      command: ['etcd', '--data-dir=/data/etcd', `--listen-client-urls=http://0.0.0.0:${port}`],
       ports: [{ name: 'client', containerPort: port }],
       volumeMounts: [{ name: 'data', mountPath: '/data' }],
     };
