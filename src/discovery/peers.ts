@@ -41,7 +41,12 @@ export function isSameHost(host: string, other: string): boolean {
 
 /** Returns the number of members in `initial-cluster`, including this one. */
 export function countInitialMembers({ settings }: Member): number {
-  return settings.getValue('initial-cluster')?.split(',').length ?? 1;
+  return Math.max(1, splitEntries(settings.getValue('initial-cluster') ?? '').length);
+}
+
+/** Splits `initial-cluster`, and skips empty entries as etcd does. */
+function splitEntries(cluster: string): readonly string[] {
+  return cluster.split(',').filter((entry) => entry !== '');
 }
 
 const DISCOVERY_FLAGS = ['discovery', 'discovery-srv', 'discovery-endpoints'];
@@ -53,7 +58,7 @@ export function startsStandalone(member: Member): boolean {
   const areSettingsKnown = unreadableConfigFile === null && !isPartial && startsEtcdDirectly(container);
   if (!areSettingsKnown || DISCOVERY_FLAGS.some((name) => getValue(name) !== null)) return false;
   const cluster = getValue('initial-cluster');
-  return cluster === null || ONE_MEMBER.test(cluster);
+  return cluster === null || ONE_MEMBER.test(splitEntries(cluster).join());
 }
 
 /** Matches a single `NAME=URL`. Either part may contain values that the pod spec does not reveal. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { findClusters } from '../../src/discovery/clusters.ts';
-import { startsStandalone } from '../../src/discovery/peers.ts';
+import { countInitialMembers, startsStandalone } from '../../src/discovery/peers.ts';
 import { buildPods } from './pods.ts';
 
 const CLIENTS = '--listen-client-urls=http://0.0.0.0:2379';
@@ -8,6 +8,7 @@ const CLIENTS = '--listen-client-urls=http://0.0.0.0:2379';
 test.each<[string, string, boolean]>([
   ['no peers', `command: [etcd, ${CLIENTS}]`, true],
   ['only itself', `command: [etcd, ${CLIENTS}, '--initial-cluster=a=http://$(IP):2380']`, true],
+  ['only itself, and a comma', `command: [etcd, ${CLIENTS}, '--initial-cluster=a=http://$(IP):2380,']`, true],
   ['others', `command: [etcd, '--initial-cluster=a=http://a:2380,b=http://b:2380']`, false],
   ['a discovery address', `command: [etcd, ${CLIENTS}, --discovery-srv=example.com]`, false],
   ['peers by a script', `command: [sh, -c, 'etcd ${CLIENTS} --initial-cluster=$PEERS']`, false],
@@ -19,4 +20,15 @@ test.each<[string, string, boolean]>([
   const pods = buildPods(`{containers: [{name: c, ${container}, ${env}}]}`);
   const [cluster] = findClusters(pods, new Map());
   expect(cluster?.members.map(startsStandalone)).toStrictEqual([alone, alone, alone]);
+});
+
+test.each([
+  ['a=http://a:2380,b=http://b:2380', 2],
+  ['a=http://a:2380,b=http://b:2380,', 2],
+  [',a=http://a:2380,,b=http://b:2380', 2],
+  [',', 1],
+])('counts the members in the initial-cluster %s', (peers, count) => {
+  const pods = buildPods(`{containers: [{name: c, command: [etcd, ${CLIENTS}, '--initial-cluster=${peers}']}]}`);
+  const [cluster] = findClusters(pods, new Map());
+  expect(cluster?.members.map(countInitialMembers)).toStrictEqual([count, count, count]);
 });

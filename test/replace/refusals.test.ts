@@ -288,6 +288,13 @@ const CASES: Readonly<Record<Exclude<Refusal['kind'], 'rollout-needs-health'>, r
       says: /kv-3\.kv:2380, but/,
     },
     {
+      change(_spec, container) {
+        const entries = ['kv-0', 'kv-1', 'kv-2', 'kv-3'].map((pod) => `${pod}=${getPeerUrl(pod)},`);
+        setVariable(container, 'ETCD_INITIAL_CLUSTER', entries.join(''));
+      },
+      says: /kv-3\.kv:2380, but/,
+    },
+    {
       change: (_spec, container) =>
         setVariable(container, 'ETCD_INITIAL_CLUSTER', `kv-0=${getPeerUrl('kv-0')},kv-1=${getPeerUrl('kv-1')}`),
       says: /the template has the peer URLs \S+ \S+, but/,

@@ -53,6 +53,14 @@ describe('the peers are read', () => {
       },
     ],
     [
+      'from an initial-cluster that ends with a comma',
+      { change: (_spec, one) => setVariable(one, 'ETCD_INITIAL_CLUSTER', `${PEERS},`) },
+    ],
+    [
+      'from an initial-cluster with other empty entries',
+      { change: (_spec, one) => setVariable(one, 'ETCD_INITIAL_CLUSTER', `,${PEERS.replace(',', ',,')}`) },
+    ],
+    [
       'from initial-cluster if the pod advertises another name',
       { change: (_spec, one) => setVariable(one, 'ETCD_INITIAL_ADVERTISE_PEER_URLS', 'http://$(ETCD_NAME):2380') },
     ],
@@ -100,12 +108,28 @@ const withPeerTls = (edit: (container: V1Container, spec: V1StatefulSetSpec) => 
 describe('behind a Service that publishes only Ready pods', () => {
   test.each<readonly [string, Shape]>([
     ['plain peers', { change: (_spec, container) => void (container.readinessProbe = { httpGet: { port: 2381 } }) }],
-    ['a pod without a readiness probe', withPeerTls((container) => delete container.readinessProbe)],
     ['peers without client certificates', withPeerTls((one) => setVariable(one, 'ETCD_PEER_CLIENT_CERT_AUTH', null))],
     ['peers that skip names', withPeerTls((one) => (one.args = ['--experimental-peer-skip-client-san-verification']))],
     ['peer URLs under another Service', withPeerTls((_container, spec) => (spec.serviceName = 'clients'))],
   ])('%s need no warning', async (_name, shape) => {
     expect(await replace(new SimulatedCluster(shape), { kubernetes: READY_PODS_ONLY })).not.toContain('Warning');
+  });
+
+  test.each<readonly [string, Partial<V1Container>]>([
+    ['no probe', {}],
+    ['only a liveness probe', { livenessProbe: { httpGet: { port: 2381 } } }],
+    ['only a startup probe', { startupProbe: { httpGet: { port: 2381 } } }],
+  ])('peers with client certificates and %s get the refusal with the patch', async (_name, probes) => {
+    const shape = withPeerTls((container) => {
+      delete container.readinessProbe;
+      Object.assign(container, probes);
+    });
+    const { exitCode, changes, output } = await runCommand(new SimulatedCluster(shape), {
+      kubernetes: READY_PODS_ONLY,
+    });
+    expect([exitCode, changes]).toEqual([1, []]);
+    expect(output).toMatch(/the peers would reject the new kv-1[^]*\n {2}kubectl -n shop patch service kv /);
+    expect(await replace(new SimulatedCluster(shape))).not.toContain('Warning');
   });
 
   test('the plan warns if a Secret may turn client certificates on', async () => {

@@ -3,7 +3,7 @@
  * somebody who adds it.
  */
 import { isHidden } from '../../pods/etcd-config/environment.ts';
-import type { Claim, Pod, Service } from '../../repair/objects.ts';
+import type { Claim, Service } from '../../repair/objects.ts';
 import { parseQuantity } from '../../text/quantity.ts';
 import type { Objects, VolumeState } from './observation.ts';
 import { buildPod } from './pod.ts';
@@ -77,15 +77,15 @@ export function findPeerService(objects: Objects): string | null {
 
 /**
  * Peers that require a client certificate resolve the names in it, and compare them with the caller's address. A pod
- * has no name until it is Ready, unless its Service publishes all addresses.
+ * has no name until it is Ready, unless its Service publishes all addresses. Even without a readiness probe, a joining
+ * etcd exits before its name resolves.
  */
 function checkPeerName(objects: Objects, settings: Settings, object: Service | null): readonly Obstacle[] {
   const service = findPeerService(objects);
   if (service === null || object?.spec?.publishNotReadyAddresses === true) return [];
   const verifies = verifiesPeerNames(settings);
-  const waits = waitsForReadiness(buildPod(objects.statefulSet, objects.podName), readTemplate(objects).container.name);
-  if (verifies === 'no' || waits === 'no') return [];
-  if (object !== null && verifies === 'yes' && waits === 'yes') return [{ refusal: { kind: 'no-peer-name', service } }];
+  if (verifies === 'no') return [];
+  if (object !== null && verifies === 'yes') return [{ refusal: { kind: 'no-peer-name', service } }];
   return [{ warning: { kind: 'may-not-resolve', service, isServiceKnown: object !== null } }];
 }
 
@@ -100,14 +100,6 @@ function verifiesPeerNames({ getValue, isOn, isPartial }: Settings): Answer {
   if (isOn('peer-client-cert-auth') || getValue('peer-trusted-ca-file') !== null) return 'yes';
   const mayBeOn = isHidden(getValue('peer-client-cert-auth') ?? '') || (isPartial && !isOn('peer-auto-tls'));
   return mayBeOn ? 'unknown' : 'no';
-}
-
-/** Only etcd's own probe is known to fail while etcd can't start. */
-function waitsForReadiness({ spec }: Pod, etcdContainer: string): Answer {
-  const probed = (spec?.containers ?? []).filter(({ readinessProbe }) => readinessProbe !== undefined);
-  if (probed.some(({ name }) => name === etcdContainer)) return 'yes';
-  const hasStartupProbe = spec?.containers.some(({ startupProbe }) => startupProbe !== undefined) === true;
-  return probed.length > 0 || hasStartupProbe || (spec?.readinessGates ?? []).length > 0 ? 'unknown' : 'no';
 }
 
 function checkVolume(old: Claim, objects: Objects, force: boolean): readonly Obstacle[] {

@@ -18,10 +18,10 @@ export function readPeers(settings: Settings, scriptAddsMember: boolean, podName
   return { peerUrls, scriptAddsMember, initialPeerUrls };
 }
 
-/** Returns an empty list if the option is not set, or not known. */
+/** Returns an empty list if the option is not set, or not known. Skips empty entries, as etcd does in `initial-cluster`. */
 function readList({ getValue }: Settings, option: string): readonly string[] {
   const value = getValue(option);
-  return value === null || isHidden(value) ? [] : value.split(',');
+  return value === null || isHidden(value) ? [] : value.split(',').filter((entry) => entry !== '');
 }
 
 /** With another scheme or port, the pod may no longer listen at the URL in `initial-cluster`. */
