@@ -3,10 +3,10 @@ import { describe, expect, test } from 'vitest';
 import type { PersistentVolume } from '../../src/repair/objects.ts';
 import { toVolume } from './api-objects.ts';
 import { DenialError, runCommand, type RunOptions } from './fake-ports.ts';
-import type { Shape } from './objects.ts';
+import { setVariable, type Shape } from './objects.ts';
 import { findFaults, snapshot } from './outcome.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
-import { followSteps, listCommands, paste } from './user.ts';
+import { followSteps, listCommands, moveAside, paste } from './user.ts';
 
 const FORCE = { request: { force: true } };
 const DELETES_ONLY_OBJECT = /^kubectl -n shop patch pv pv-4 .*"test".*"Retain"}]' && kubectl -n shop delete pv pv-4$/;
@@ -116,6 +116,75 @@ describe('if the new PVC gets the old directory', () => {
     const options = useSource(cluster, () => ({ hostPath: { path: '/storage/data-kv-1/volume' } }));
     const { commands } = await replace(cluster, options);
     expect(commands).toEqual([expect.stringMatching(/^sh -c /), expect.stringMatching(DELETES_ONLY_OBJECT)]);
+  });
+});
+
+const listAdvice = (output: string) => output.match(/^The new kv-1 .*/gm) ?? [];
+
+/** Has a script that adds no member while there is data, and has lost its member before the run. */
+function createClusterWithoutMember(shape: Shape = {}): SimulatedCluster {
+  const cluster = new SimulatedCluster({ provisioner: 'directories by name', start: 'old Bitnami', ...shape });
+  cluster.scriptErasesData = false;
+  cluster.removeMember();
+  return cluster;
+}
+
+const useOwnWalDirectory: Shape['change'] = (_spec, container) => setVariable(container, 'ETCD_WAL_DIR', '/data/wal');
+
+describe('if no command can check whose data is in the way', () => {
+  test('the run says in words what to move, while it waits and at its exit', async () => {
+    const { exitCode, output } = await runCommand(createClusterWithoutMember(), FORCE);
+    const advice = expect.stringMatching(
+      /Do nothing if kv-1 has joined.* on the node node, move the contents of \/storage\/shop\/data-kv-1\/etcd .*`member` last.*owner and mode/,
+    );
+    expect([exitCode, listAdvice(output), listCommands(output)]).toEqual([3, [advice, advice], []]);
+    expect(output).toMatch(/timed out .*\nThe new kv-1 /);
+  });
+
+  test('the replacement ends once the user has moved the data', async () => {
+    const cluster = createClusterWithoutMember();
+    const read = (text: string) => void (text.startsWith('The new kv-1') && moveAside(cluster));
+    const { exitCode, output } = await runCommand(cluster, { ...FORCE, read });
+    expect([exitCode, listAdvice(output).length]).toEqual([0, 1]);
+  });
+
+  test('the words name the NFS server', async () => {
+    const cluster = createClusterWithoutMember();
+    const options = useSource(cluster, () => ({ nfs: { server: 'filer', path: '/exports/shop-data-kv-1' } }));
+    const { output } = await runCommand(cluster, { ...options, ...FORCE });
+    expect(output).toContain('on the NFS server filer, move the contents of /exports/shop-data-kv-1/etcd ');
+  });
+
+  test('the words name a WAL directory outside `member`', async () => {
+    const { output } = await runCommand(createClusterWithoutMember({ change: useOwnWalDirectory }), FORCE);
+    expect(output).toContain('the WAL directory /storage/shop/data-kv-1/wal');
+  });
+
+  test('the words name the directory of each volume if the WAL has its own', async () => {
+    const cluster = new SimulatedCluster({ provisioner: 'directories by name', storage: 'separate WAL' });
+    const getPath = (name: string) => `/storage/${cluster.volumes.find((one) => one.name === name)?.claimName}/volume`;
+    const { exitCode, output } = await runCommand(
+      cluster,
+      useSource(cluster, (name) => ({ hostPath: { path: getPath(name) } })),
+    );
+    const places = listAdvice(output).map((text) => /on the node node, look under (\S+)/.exec(text)?.[1]);
+    const expected = ['/storage/data-kv-1/volume', '/storage/wal-kv-1/volume'];
+    expect([exitCode, places, listCommands(output)]).toEqual([3, [...expected, ...expected], []]);
+  });
+
+  test('the words name the PersistentVolume if it shows no directory', async () => {
+    const cluster = new SimulatedCluster({ provisioner: 'directories by name' });
+    const { output } = await runCommand(
+      cluster,
+      useSource(cluster, (name) => onCsi(name, 'subDir')),
+    );
+    expect(output).toMatch(/on the node node, look on the PersistentVolume pv-\d+ /);
+  });
+
+  test('the run says nothing of old data on a new, empty volume', async () => {
+    const cluster = createClusterWithoutMember({ provisioner: 'directories by UID' });
+    const { exitCode, output } = await runCommand(cluster);
+    expect([exitCode, listAdvice(output)]).toEqual([0, []]);
   });
 });
 

@@ -29,7 +29,7 @@ export function paste(command: string, cluster: SimulatedCluster): boolean {
   return true;
 }
 
-function moveAside(cluster: SimulatedCluster): boolean {
+export function moveAside(cluster: SimulatedCluster): boolean {
   const disk = cluster.getDisk(cluster.getPod());
   if (cluster.members.some(({ id }) => id === disk.member)) return false;
   disk.member = null;

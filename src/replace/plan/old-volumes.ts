@@ -21,10 +21,22 @@ export interface OldVolume {
   readonly object: PersistentVolume;
 }
 
-/** Where the new pod finds the old member's data. */
+/** The node, or the NFS server. */
+interface Host {
+  readonly kind: 'node' | 'NFS server';
+  readonly name: string;
+}
+
+/** Storage of the new pod that the old member has used, with as much as is known about the data on it. */
+export type UsedStorage = { readonly host: Host } & (
+  | { readonly kind: 'identified'; readonly data: OldData }
+  | { readonly kind: 'located'; readonly dataDirectory: string; readonly walPath: string }
+  /** `directory` is the volume's. Null if the volume is not a directory. */
+  | { readonly kind: 'somewhere'; readonly volume: string; readonly directory: string | null }
+);
+
+/** Where the old member's data is, and the IDs by which a shell can tell it from the new member's. */
 export interface OldData {
-  /** The node, or the NFS server. */
-  readonly host: { readonly kind: 'node' | 'NFS server'; readonly name: string };
   readonly dataDirectory: string;
   /** Relative to the data directory. */
   readonly walPath: string;
@@ -67,27 +79,43 @@ export function listBlockingVolumes(record: ReplaceRecord, objects: Objects): re
   );
 }
 
-/** Returns null unless the new pod waits to join on a directory that the old member has used. */
-export function findOldData(record: ReplaceRecord, observation: Observation): OldData | null {
-  const member = findKnownMember(record, observation);
-  if (member === null) return null;
-  const { layout } = readTemplate(observation);
+/** Returns an empty list unless the new pod waits to join on storage that the old member has used. */
+export function listUsedStorage(record: ReplaceRecord, observation: Observation): readonly UsedStorage[] {
+  const { claims, scriptAddsMember } = readTemplate(observation);
+  const { kind } = getProgress(record, observation);
+  // A start script that finds data may never add a member.
+  const waitsToJoin = kind === 'added' || (kind === 'removed' && scriptAddsMember);
   const node = findNodeOfNewPod(record, observation);
-  if (node === undefined || layout === null) return null;
-  const volume = findVolume(layout.claim, observation);
-  const directory = volume && hasOldData(volume, layout.claim, record, observation) && findPlainDirectory(volume);
-  if (!directory) return null;
-  return {
-    host: directory.server === null ? { kind: 'node', name: node } : { kind: 'NFS server', name: directory.server },
-    dataDirectory: posix.join(directory.path, layout.dataPath),
-    walPath: layout.walPath,
-    asideDirectory: posix.join(directory.path, `replaced-${volume.spec?.claimRef?.uid}`),
-    clusterId: record.clusterId,
-    member,
-  };
+  if (!waitsToJoin || node === undefined) return [];
+  return claims.flatMap((claim) => {
+    const volume = findVolume(claim, observation);
+    const isUsed = volume !== null && hasOldData(volume, claim, record, observation);
+    return isUsed ? locateOldData({ volume, claim, node }, record, observation) : [];
+  });
 }
 
-/** True if `findOldData` will locate the old data once the new PVC is bound to this volume. */
+function locateOldData(
+  { volume, claim, node }: { readonly volume: PersistentVolume; readonly claim: string; readonly node: string },
+  record: ReplaceRecord,
+  observation: Observation,
+): UsedStorage {
+  const { layout } = readTemplate(observation);
+  const { host, path } = findPlace(volume, node);
+  if (path === null || layout?.claim !== claim)
+    return { kind: 'somewhere', host, volume: volume.metadata?.name ?? '', directory: path };
+  const paths = { dataDirectory: posix.join(path, layout.dataPath), walPath: layout.walPath };
+  const member = findKnownMember(record, observation);
+  if (member === null) return { kind: 'located', host, ...paths };
+  const asideDirectory = posix.join(path, `replaced-${volume.spec?.claimRef?.uid}`);
+  return { kind: 'identified', host, data: { ...paths, asideDirectory, clusterId: record.clusterId, member } };
+}
+
+function findPlace(volume: PersistentVolume, node: string): { readonly host: Host; readonly path: string | null } {
+  const { server = null, path = null } = findPlainDirectory(volume) ?? {};
+  return { host: server === null ? { kind: 'node', name: node } : { kind: 'NFS server', name: server }, path };
+}
+
+/** True if `listUsedStorage` will locate the old data once the new PVC is bound to this volume. */
 export function canLocateOldData({ claim, object }: OldVolume, objects: Objects): boolean {
   return readTemplate(objects).layout?.claim === claim.name && findPlainDirectory(object) !== null;
 }
@@ -119,9 +147,7 @@ function hasOldData(volume: PersistentVolume, claimName: string, record: Replace
 function findKnownMember(record: ReplaceRecord, observation: Observation): OldData['member'] | null {
   const progress = getProgress(record, observation);
   if (progress.kind === 'added') return { kind: 'new', id: progress.member.id };
-  // A start script that finds data may never add a member.
-  const waitsForScript = progress.kind === 'removed' && readTemplate(observation).scriptAddsMember;
-  // Anybody who can edit the StatefulSet can write the record.
+  // The record may lack the ID. Check its form too, because anybody who can edit the StatefulSet can write the record.
   const id = record.memberId ?? '';
-  return waitsForScript && isMemberId(id) ? { kind: 'old', id } : null;
+  return isMemberId(id) ? { kind: 'old', id } : null;
 }

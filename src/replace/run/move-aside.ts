@@ -11,7 +11,7 @@ const WAL_START = '08 04 10';
  * and not the directory, which thereby keeps its owner and mode. The WAL is moved last, because etcd joins as soon as
  * that is gone.
  */
-export function formatMoveAside(data: Omit<OldData, 'host'>): string {
+export function formatMoveAside(data: OldData): string {
   const { dataDirectory, asideDirectory, walPath } = data;
   const [walEntry = ''] = walPath.split('/');
   const last = [...new Set(['member', walEntry === '..' ? walPath : walEntry])].map(quotePath);
@@ -32,7 +32,7 @@ export function formatMoveAside(data: Omit<OldData, 'host'>): string {
 }
 
 /** The second record of every WAL file has the IDs of its member and its cluster. */
-function checkIds({ member, clusterId, walPath }: Omit<OldData, 'host'>): readonly string[] {
+function checkIds({ member, clusterId, walPath }: OldData): readonly string[] {
   const readHeader = `header=$(od -An -v -tx1 -N64 ${quotePath(walPath)}/*.wal) || refuse "no WAL can be read"`;
   const [memberBytes, clusterBytes] = [`08 ${toVarint(member.id)} 10`, `10 ${toVarint(clusterId)}`];
   const refuseNew = 'refuse "this is not the data of the old member"';

@@ -1,16 +1,17 @@
 /* What the user can do with the old volumes, during a replacement and after it. */
+import { posix } from 'node:path';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import type { Observation } from '../plan/observation.ts';
 import {
   canLocateOldData,
-  findOldData,
   isRecycledByProvisioner,
   listBlockingVolumes,
   listOldVolumes,
+  listUsedStorage,
   mayShareStorage,
-  type OldData,
   type OldVolume,
+  type UsedStorage,
 } from '../plan/old-volumes.ts';
 import { listOldClaims } from '../plan/progress.ts';
 import type { ReplaceRecord } from '../plan/record.ts';
@@ -22,10 +23,9 @@ const SET_POLICY_DELETE = { op: 'replace', path: POLICY_PATH, value: 'Delete' };
 
 /** Returns what the user has to do before the new member can join. */
 export function listUserSteps(record: ReplaceRecord, observation: Observation, request: Request): readonly string[] {
-  const oldData = findOldData(record, observation);
   return [
     ...listBlockingVolumes(record, observation).map((volume) => describeFreeing(volume, observation, request)),
-    ...(oldData === null ? [] : [describeMove(oldData, request)]),
+    ...listUsedStorage(record, observation).map((storage) => describeMove(storage, request)),
   ];
 }
 
@@ -42,9 +42,28 @@ function describeFreeing(volume: OldVolume, observation: Observation, request: R
   return `${intro} offer it to the new PVC. ${data}:\n  ${isPending} && ${release}`;
 }
 
-function describeMove({ host, ...data }: OldData, { pod }: Request): string {
-  const where = `the ${host.kind} ${toSingleLine(host.name)}`;
-  return `The new ${pod} has the same directory as the old member, and joins only once no old data is in it. To move that data aside, run this as root on ${where}. It leaves the new member's data alone:\n  ${formatMoveAside(data)}`;
+function describeMove(storage: UsedStorage, { pod }: Request): string {
+  const where = `the ${storage.host.kind} ${toSingleLine(storage.host.name)}`;
+  const fact = storage.kind === 'somewhere' ? 'may have the same storage' : 'has the same directory';
+  const intro = `The new ${pod} ${fact} as the old member, and joins only once no old data is in it.`;
+  if (storage.kind === 'identified')
+    return `${intro} To move that data aside, run this as root on ${where}. It leaves the new member's data alone:\n  ${formatMoveAside(storage.data)}`;
+  // Without a check of the IDs, a command that is pasted late would move the new member's data.
+  const check = `Do nothing if ${pod} has joined by now, which \`etcdctl member list\` shows as "started": the data is then the new member's.`;
+  return `${intro} ${check} Otherwise, as root on ${where}, ${toSingleLine(describeContents(storage))} Leave the data directory itself in place, with its owner and mode.`;
+}
+
+function describeContents(storage: Exclude<UsedStorage, { kind: 'identified' }>): string {
+  const order = 'to a place outside it, and move `member` last.';
+  if (storage.kind === 'somewhere') {
+    const { directory, volume } = storage;
+    const place = directory === null ? `on the PersistentVolume ${volume}` : `under ${directory}`;
+    return `look ${place} for etcd's data directory. Move its contents ${order} If etcd has a separate WAL directory there, move that aside after \`member\`.`;
+  }
+  const { dataDirectory, walPath } = storage;
+  const move = `move the contents of ${dataDirectory} ${order}`;
+  if (walPath.startsWith('member/')) return move;
+  return `${move} Only after \`member\`, move the WAL directory ${posix.join(dataDirectory, walPath)} aside too.`;
 }
 
 /** Returns the text for each volume that the replacement has retained. */
