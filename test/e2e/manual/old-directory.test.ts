@@ -1,4 +1,4 @@
-// Step 1 of "Grow back to three members", on storage that names a volume's directory after its PVC.
+// "Give a pod an empty volume", on storage that names a volume's directory after its PVC.
 import type { V1PersistentVolume, V1PersistentVolumeClaim } from '@kubernetes/client-node';
 import { globSync } from 'node:fs';
 import { chmod, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
