@@ -34,13 +34,13 @@ jobs:
           - name: replacements on other storage
             nodes: replace-on-named-directory replace-on-local-disk replace-on-static-volume
           - name: replacements with other settings
-            nodes: replace-with-peer-tls replace-as-documented replace-with-short-url
+            nodes: replace-with-peer-tls replace-without-readiness replace-as-documented replace-with-short-url
           - name: disturbed replacements
             nodes: replace-killed replace-removed replace-reverted
           - name: repairs with spare nodes
             nodes: repair-one-lost repair-two-lost repair-two-cut-off
           - name: repairs without spare nodes
-            nodes: repair-no-spare repair-no-spare-last-pod
+            nodes: repair-no-spare repair-no-spare-last-pod add-member-again
     name: ${{ matrix.part.name }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60

@@ -9,6 +9,8 @@ export interface EtcdVariant {
   readonly withDefaultTolerations?: boolean;
   /** A JSON patch for its EtcdGuard. With one, etcd has TLS and its own EtcdGuard, instead of that of auto-protect. */
   readonly tlsGuardPatch?: readonly object[];
+  /** Its headless Service lacks `publishNotReadyAddresses`. */
+  readonly withReadyOnlyService?: boolean;
   /** A JSON patch for its StatefulSet. */
   readonly patch?: readonly object[];
 }
@@ -38,6 +40,11 @@ const NO_BUDGET = {
     kind: 'PodDisruptionBudget',
     metadata: { name: 'etcd' },
   }),
+};
+
+const READY_ONLY_SERVICE = {
+  target: { kind: 'Service', name: 'etcd' },
+  patch: stringify([{ op: 'remove', path: '/spec/publishNotReadyAddresses' }]),
 };
 
 export const ON_EMPTY_DIRS = [
@@ -84,7 +91,7 @@ function chooseImage(): object[] {
 /** Writes a kustomization of etcd for a namespace, and returns its directory. */
 export function writeEtcdManifests(
   namespace: string,
-  { withoutBudget, withDefaultTolerations, tlsGuardPatch, patch }: EtcdVariant,
+  { withoutBudget, withDefaultTolerations, withReadyOnlyService, tlsGuardPatch, patch }: EtcdVariant,
 ): string {
   return writeKustomization({
     namespace,
@@ -95,6 +102,7 @@ export function writeEtcdManifests(
       ...(withDefaultTolerations ? [] : [SHORT_TOLERATIONS]),
       ...(patch ? [{ target: { kind: 'StatefulSet' }, patch: stringify(patch) }] : []),
       ...(tlsGuardPatch ? [{ target: { kind: 'EtcdGuard' }, patch: stringify(tlsGuardPatch) }] : []),
+      ...(withReadyOnlyService ? [READY_ONLY_SERVICE] : []),
       ...(withoutBudget ? [NO_BUDGET] : []),
     ],
   });

@@ -1,5 +1,6 @@
 // JSON patches that give the StatefulSet of deploy/etcd the peer settings of other common manifests.
 import { MEMBERS } from '../driver/etcd.ts';
+import { TLS_PORT } from './secured-etcd.ts';
 
 const POD = '/spec/template/spec';
 const ETCD = `${POD}/containers/0`;
@@ -73,4 +74,50 @@ export const DOCUMENTED_SETTINGS = [
   { op: 'replace', path: `${ETCD}/volumeMounts/0/mountPath`, value: '/data' },
   { op: 'replace', path: `${ETCD}/readinessProbe/httpGet/path`, value: '/readyz' },
   { op: 'replace', path: `${ETCD}/livenessProbe/httpGet/path`, value: '/livez' },
+];
+
+const KAMAJI_DOMAIN = 'etcd.$(POD_NAMESPACE).svc';
+
+const KAMAJI_COMMAND = [
+  'etcd',
+  '--name=$(POD_NAME)',
+  '--data-dir=/var/run/etcd',
+  // The writer has no TLS, so it gets a port of its own.
+  `--listen-client-urls=https://0.0.0.0:${TLS_PORT},http://0.0.0.0:2379`,
+  `--advertise-client-urls=https://$(POD_NAME).${KAMAJI_DOMAIN}:${TLS_PORT}`,
+  '--client-cert-auth=true',
+  '--trusted-ca-file=/etc/etcd/server/ca.crt',
+  '--cert-file=/etc/etcd/server/tls.crt',
+  '--key-file=/etc/etcd/server/tls.key',
+  '--listen-peer-urls=https://0.0.0.0:2380',
+  `--initial-advertise-peer-urls=https://$(POD_NAME).${KAMAJI_DOMAIN}:2380`,
+  '--peer-client-cert-auth=true',
+  '--peer-trusted-ca-file=/etc/etcd/peer/ca.crt',
+  '--peer-cert-file=/etc/etcd/peer/tls.crt',
+  '--peer-key-file=/etc/etcd/peer/tls.key',
+  '--listen-metrics-urls=http://0.0.0.0:2381',
+  `--initial-cluster=${formatInitialCluster('https', KAMAJI_DOMAIN)}`,
+  '--initial-cluster-token=tenants',
+  '--initial-cluster-state=new',
+  '--snapshot-count=10000',
+];
+
+/** As in kamaji-etcd's chart: flags, client certificates, `OrderedReady`, and only a liveness probe. Needs the component `tls`. */
+export const KAMAJI_SETTINGS = [
+  { op: 'remove', path: '/spec/podManagementPolicy' },
+  { op: 'replace', path: `${ETCD}/command`, value: KAMAJI_COMMAND },
+  {
+    op: 'replace',
+    path: `${ETCD}/env`,
+    value: [readField('POD_NAME', 'metadata.name'), readField('POD_NAMESPACE', 'metadata.namespace')],
+  },
+  { op: 'replace', path: `${ETCD}/ports/0/containerPort`, value: TLS_PORT },
+  { op: 'replace', path: `${ETCD}/volumeMounts/0/mountPath`, value: '/var/run/etcd' },
+  { op: 'remove', path: `${ETCD}/readinessProbe` },
+  { op: 'remove', path: `${ETCD}/startupProbe` },
+  {
+    op: 'replace',
+    path: `${ETCD}/livenessProbe`,
+    value: { httpGet: { path: '/livez', port: 2381 }, initialDelaySeconds: 10, timeoutSeconds: 15 },
+  },
 ];

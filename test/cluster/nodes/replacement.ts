@@ -149,7 +149,7 @@ export async function expectRestart(stage: Stage, member: string): Promise<void>
 }
 
 /** Otherwise they would outlast the scenario. */
-async function releaseVolumes({ cluster, namespace }: Etcd): Promise<void> {
+export async function releaseVolumes({ cluster, namespace }: Etcd): Promise<void> {
   for (const { metadata, spec } of await cluster.list<V1PersistentVolume>(VOLUMES)) {
     if (spec?.claimRef?.namespace !== namespace || spec.persistentVolumeReclaimPolicy !== 'Retain') continue;
     await cluster.patch(`${VOLUMES}/${metadata?.name}`, { spec: { persistentVolumeReclaimPolicy: 'Delete' } });

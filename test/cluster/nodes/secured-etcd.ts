@@ -44,16 +44,24 @@ const PATCH = [
   { op: 'add', path: `${POD}/containers/0`, value: SIDECAR },
 ];
 
-export async function installSecuredEtcd(etcd: Etcd): Promise<void> {
-  const { namespace } = etcd;
+export async function makeCertificates(namespace: string): Promise<void> {
   const certificates = join(getScope().directory, 'certificates');
   await run('deploy/etcd/components/tls/make-certificates.sh', [certificates], { env: { NAMESPACE: namespace } });
-  const tlsGuardPatch = [
+}
+
+/** Returns the JSON patch for an EtcdGuard that reaches etcd on TLS_PORT. */
+export function useTlsPort(namespace: string): object[] {
+  return [
     { op: 'replace', path: '/spec/members/port', value: TLS_PORT },
     { op: 'replace', path: '/spec/members/tls/serverName', value: `{pod}.etcd.${namespace}.svc` },
     { op: 'add', path: '/spec/policy', value: { deletionProtection: true } },
   ];
-  await kubectl('apply', '-k', writeEtcdManifests(namespace, { patch: PATCH, tlsGuardPatch }));
+}
+
+export async function installSecuredEtcd(etcd: Etcd): Promise<void> {
+  const { namespace } = etcd;
+  await makeCertificates(namespace);
+  await kubectl('apply', '-k', writeEtcdManifests(namespace, { patch: PATCH, tlsGuardPatch: useTlsPort(namespace) }));
   await etcd.admitApiServer();
   await etcd.awaitMembers();
   await enableAuthentication(etcd);

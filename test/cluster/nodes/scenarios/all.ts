@@ -1,5 +1,6 @@
 import type { Scenario } from '../scenario.ts';
 import { ABANDONED_RECOVERY } from './abandoned-recovery.ts';
+import { ADD_MEMBER_AGAIN } from './add-member.ts';
 import { AUDIT } from './audit.ts';
 import { DRAINS } from './drains.ts';
 import { LATE_STATUSES } from './late-status.ts';
@@ -23,6 +24,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...REPLACEMENTS_ON_STORAGE,
   ...REPLACEMENTS_WITH_SETTINGS,
   ...REPLACEMENTS,
+  ADD_MEMBER_AGAIN,
   ...OUTAGES,
   ABANDONED_RECOVERY,
   ...REPAIRS,

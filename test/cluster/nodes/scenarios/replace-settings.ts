@@ -1,14 +1,13 @@
 // `etcd-guard replace` on clusters whose members find each other in another way than those of deploy/etcd.
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import type { Etcd } from '../../driver/etcd.ts';
-import { kubectl, run } from '../../driver/programs.ts';
-import { getScope } from '../../driver/scope.ts';
+import { kubectl } from '../../driver/programs.ts';
 import { writeEtcdManifests } from '../etcd-manifests.ts';
-import { DOCUMENTED_SETTINGS, PEER_TLS, SERVICE_NAME, SHORT_PEER_URL } from '../etcd-settings.ts';
+import { DOCUMENTED_SETTINGS, KAMAJI_SETTINGS, PEER_TLS, SERVICE_NAME, SHORT_PEER_URL } from '../etcd-settings.ts';
 import { findPrintedLine, followCleanup, openTerminal, readCommand } from '../replace-terminal.ts';
 import { expectRefusal, expectReplacement, expectRestart } from '../replacement.ts';
 import type { Scenario, Stage } from '../scenario.ts';
+import { makeCertificates, useTlsPort } from '../secured-etcd.ts';
 
 const MEMBER = 'etcd-1';
 
@@ -26,12 +25,17 @@ async function replaceAndRestart(stage: Stage): Promise<void> {
 /** The Service changes last, because the members have to find each other before they first become Ready. */
 async function installBehindReadyOnlyService(etcd: Etcd): Promise<void> {
   const { cluster, namespace } = etcd;
-  const certificates = join(getScope().directory, 'certificates');
-  await run('deploy/etcd/components/tls/make-certificates.sh', [certificates], { env: { NAMESPACE: namespace } });
+  await makeCertificates(namespace);
   await kubectl('apply', '-k', writeEtcdManifests(namespace, { patch: PEER_TLS }));
   await etcd.admitApiServer();
   await etcd.awaitMembers();
   await cluster.patch(`${etcd.path}/services/etcd`, { spec: { publishNotReadyAddresses: null } });
+}
+
+async function installLikeKamaji({ namespace }: Etcd): Promise<void> {
+  await makeCertificates(namespace);
+  const variant = { withoutBudget: true, withReadyOnlyService: true, tlsGuardPatch: useTlsPort(namespace) };
+  await kubectl('apply', '-k', writeEtcdManifests(namespace, { ...variant, patch: KAMAJI_SETTINGS }));
 }
 
 async function replaceBehindReadyOnlyService(stage: Stage): Promise<void> {
@@ -51,6 +55,7 @@ async function replaceWithDocumentedSettings(stage: Stage): Promise<void> {
 
 export const REPLACEMENTS_WITH_SETTINGS: readonly Scenario[] = [
   { name: 'replace-with-peer-tls', install: installBehindReadyOnlyService, run: replaceBehindReadyOnlyService },
+  { name: 'replace-without-readiness', install: installLikeKamaji, run: replaceBehindReadyOnlyService },
   { name: 'replace-as-documented', etcd: { patch: DOCUMENTED_SETTINGS }, run: replaceWithDocumentedSettings },
   { name: 'replace-with-short-url', etcd: { patch: SHORT_PEER_URL }, run: replaceAndRestart },
 ];
