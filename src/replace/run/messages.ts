@@ -159,7 +159,7 @@ export function formatUnfinished(record: ReplaceRecord, { pod, resumeCommand }: 
   ];
   return [
     `UNFINISHED: the replacement of ${pod} has begun. To finish it, run:\n  ${resumeCommand}`,
-    "Until then, don't deploy etcd's chart or manifests, and don't roll them back: that can restart a member that the quorum needs. The link below has one exception, for a change of the pod template that makes the new pod crash.",
+    "Until then, don't deploy etcd's chart or manifests, and don't roll them back: that can restart a member that the quorum needs. The only exception is a change of the pod template that makes the new pod crash, and that no other member runs yet: see the link below.",
     ...(edits.length > 0 ? [`The StatefulSet may have ${edits.join(', and ')}.`] : []),
     `If the new member can't start, see ${formatReplacementLink('finish-an-interrupted-replacement')}`,
   ].join('\n');
