@@ -18,6 +18,8 @@ const POLL = { timeout: WAIT.timeoutMs, interval: WAIT.intervalMs };
 const DENIED = /admission webhook "[\w.-]+\.etcd-guard\.io" denied the request/;
 /** A PVC's denial during an election, by the admission policy or by the webhook. */
 const DENIED_DURING_ELECTION = /(This PVC|PersistentVolumeClaim) .*(has no leader|the others may not have all of it)/;
+/** The admission policy's denial of a PVC that has no "etcd" in its name or labels. */
+const DENIED_BY_STATUS = /its member was healthy at etcd-guard's last check\. If .* been removed, retry for a minute/;
 
 const CLAIM = { kind: 'PersistentVolumeClaim' };
 
@@ -70,6 +72,8 @@ function tryToDelete(path: string, client = admin): Promise<string> {
   return client.delete(path, { dryRun: ['All'] }).then(() => 'allowed', String);
 }
 
+const tryToDeleteClaim = (pod: string) => tryToDelete(`${CLAIMS}/${getClaimName(pod)}`);
+
 /** Returns the messages of the Events that report a denial for the object. */
 async function readDenials(name: string): Promise<string> {
   const text = await admin.requestText('GET', `${EVENTS}?fieldSelector=involvedObject.name=${name}`);
@@ -94,6 +98,9 @@ describe.concurrent.each([
 ] as const)('the etcd of an operator, torn down by $teardown', ({ teardown, name, network }) => {
   const guard = `${GUARDS}/${name}`;
   const inOrder = { concurrent: false };
+  /** The PVCs have no labels, so with deletion protection the admission policy decides about them before the webhook. */
+  const goesByStatus = teardown === 'Finalizer';
+  const claimDenial = goesByStatus ? DENIED_BY_STATUS : DENIED;
   let etcd: OperatedEtcd;
 
   beforeAll(async () => {
@@ -122,10 +129,11 @@ describe.concurrent.each([
 
   /**
    * Clears the operator's denials, and returns those that no election explains. Removing the leader starts an election,
-   * and deletion protection keeps its PVC until that is over.
+   * and deletion protection keeps its PVC until that is over. A PVC without labels also waits for the next status.
    */
   function takeUnexpectedDenials(): readonly string[] {
-    return etcd.operator.denials.splice(0).filter((denial) => !DENIED_DURING_ELECTION.test(denial));
+    const expected = goesByStatus ? [DENIED_DURING_ELECTION, DENIED_BY_STATUS] : [DENIED_DURING_ELECTION];
+    return etcd.operator.denials.splice(0).filter((denial) => !expected.some((pattern) => pattern.test(denial)));
   }
 
   test('is protected automatically', inOrder, async ({ expect }) => {
@@ -142,6 +150,10 @@ describe.concurrent.each([
     const pods = await settle(3);
     const leader = await etcd.findLeader();
     expect(await tryToDelete(`${PODS}/${leader}`)).toContain(`${leader} leads etcd cluster`);
+    for (const pod of pods) await expect.poll(() => tryToDeleteClaim(pod), POLL).toMatch(claimDenial);
+    // The webhook's advice is shown only if the policy lets the request through.
+    if (goesByStatus) await setPolicy({ deletionProtection: false });
+    await expect.poll(() => tryToDeleteClaim(leader), POLL).toMatch(DENIED);
     expect(await tryToDelete(`${CLAIMS}/${getClaimName(leader)}`)).toContain(
       `leave that to the operator of EtcdMember ${leader}`,
     );
@@ -187,7 +199,7 @@ describe.concurrent.each([
       const before = await settle(3);
       await etcd.change({ size: 4 });
       const added = (await settle(4)).at(-1) ?? '';
-      expect(await tryToDelete(`${CLAIMS}/${getClaimName(added)}`)).toMatch(DENIED);
+      await expect.poll(() => tryToDeleteClaim(added), POLL).toMatch(claimDenial);
       await etcd.moveLeadership(added);
       await etcd.change({ size: 3 });
       expect(await settle(3)).toEqual(before);

@@ -181,7 +181,10 @@ describe('a healthy etcd', { timeout: 180_000 }, () => {
       const other = '/api/v1/namespaces/other';
       await admin.create('/api/v1/namespaces', { metadata: { name: 'other' } });
       for (const name of ['etcd-0', 'etcd-1']) await createPod(name, {}, `${other}/pods`);
-      await admin.create(`${other}/persistentvolumeclaims`, claim('data-etcd-0'));
+      await admin.create(`${other}/persistentvolumeclaims`, {
+        ...claim('data-etcd-0'),
+        metadata: { name: 'data-etcd-0' },
+      });
       const requests = [
         admin.requestText('POST', `${other}/pods/etcd-0/eviction`, { metadata: { name: 'etcd-0' } }),
         admin.delete(`${other}/pods/etcd-1`),

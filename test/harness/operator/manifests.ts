@@ -100,7 +100,7 @@ export function buildMember(
 
 export function buildClaim(member: KubeObject, { hasLabels }: { hasLabels: boolean }): unknown {
   const name = getClaimName(member.metadata.name);
-  const labels = hasLabels ? member.metadata.labels : {};
+  const labels = hasLabels ? { ...member.metadata.labels, 'app.kubernetes.io/name': 'etcd' } : {};
   return {
     ...claim(name),
     metadata: { name, labels, ownerReferences: ownedBy('EtcdMember', member) },
