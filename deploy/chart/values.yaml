@@ -15,8 +15,9 @@ autoProtect:
   # label's value. `Fail` also denies other evictions and PVC deletions. For PVCs, this value also applies in namespaces
   # that you have labelled yourself.
   failurePolicy: FailForEtcd
-  # Turns on deletion protection in the EtcdGuards that auto-protect creates. Their PVCs and namespaces can then be
-  # deleted only after you turn deletion protection off. Turn this off where automation deletes etcd clusters.
+  # Deletion protection in the EtcdGuards that auto-protect manages. Their PVCs and namespaces can be deleted only after
+  # you turn deletion protection off. Turn this off where automation deletes etcd clusters. Your own EtcdGuards have
+  # deletion protection unless they set `policy.deletionProtection: false`, whatever this value is.
   deletionProtection: true
 
 image:

@@ -5,6 +5,9 @@ kind: EtcdGuard
 metadata:
   name: etcd
   namespace: etcd
+  annotations:
+    # If you copy this into a chart: deletion protection denies this object's deletion, which would stop helm uninstall.
+    helm.sh/resource-policy: keep
 spec:
   selector:
     matchLabels:

@@ -53,10 +53,10 @@ spec:
           description: Time since the last check. More than ten minutes means that etcd-guard is down.
           jsonPath: .status.lastCheckTime
         - name: Deletion Protection
-          type: boolean
+          type: string
           priority: 1
-          description: Whether the PVCs are kept even if etcd is stopped or deleted.
-          jsonPath: .spec.policy.deletionProtection
+          description: True if PVCs are kept even while etcd is stopped or deleted.
+          jsonPath: .status.conditions[?(@.type=="DeletionProtected")].status
         - name: Mode
           type: string
           description: Enforce, or Audit if etcd-guard denies nothing and only reports.
@@ -474,9 +474,9 @@ spec:
                       type: boolean
                       description: >-
                         Denies the deletion of the PVCs in status.volumes, even if etcd is stopped or
-                        deleted, or this EtcdGuard is suspended. From Kubernetes 1.30 on, neither this
-                        EtcdGuard nor its namespace can be deleted while it has such PVCs. Set it to false
-                        before you delete the data. If unset, deletion protection is off.
+                        deleted, or this EtcdGuard is suspended. Neither this EtcdGuard nor its namespace
+                        can be deleted while it has such PVCs. Set it to false before you delete the data.
+                        If unset, deletion protection is on.
                     maxRaftLag:
                       type: integer
                       format: int64
@@ -1004,14 +1004,14 @@ spec:
                     can lose a voter, no learner is behind, the quorum is not known to depend on a single
                     node, and no data is known to be deleted with its pod. Two conditions depend on the
                     policy. InForce (with policy.unknown AllowUntilSeen): a quorum has been seen, so
-                    deletions that can't be checked are denied. DeletionProtected (with
-                    policy.deletionProtection): at least one PVC is protected. The others are present only
-                    when False. Injects: spec.inject has no effect, because the component injection is not
-                    installed. DataKept: some members will lose their data with their pods, because their
-                    PVCs, or the owner of their PVCs, are being deleted. Writable: etcd has an alarm.
-                    Progressing: etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service
-                    does not exist. Authenticated: etcd has authentication on, and spec.members.auth is not
-                    set. RestoreFinished: a run of etcd-guard restore is in progress, or was interrupted.
+                    deletions that can't be checked are denied. DeletionProtected (with deletion
+                    protection): at least one PVC is protected. The others are present only when False.
+                    Injects: spec.inject has no effect, because the component injection is not installed.
+                    DataKept: some members will lose their data with their pods, because their PVCs, or the
+                    owner of their PVCs, are being deleted. Writable: etcd has an alarm. Progressing:
+                    etcd-guard is blocking a rollout. ServiceFound: the pods' headless Service does not
+                    exist. Authenticated: etcd has authentication on, and spec.members.auth is not set.
+                    RestoreFinished: a run of etcd-guard restore is in progress, or was interrupted.
                     ReplacementFinished: the same for etcd-guard replace. OverridesEnded: one of the pods or
                     PVCs has an active break-glass annotation. Auditing is present only in audit mode, and
                     is then True. In that mode, the other conditions describe what would be protected.

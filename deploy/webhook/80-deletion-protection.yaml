@@ -30,7 +30,7 @@ spec:
         resources: [etcdguards]
   matchConditions:
     - name: has-deletion-protection
-      expression: params.spec.?policy.?deletionProtection.orValue(false) == true
+      expression: params.spec.?policy.?deletionProtection.orValue(true) == true
     # Entries without a claim belong to pods whose data is not on a PVC.
     - name: has-recorded-a-claim
       expression: params.?status.?volumes.orValue({}).exists(uid, has(params.status.volumes[uid].claim))
@@ -235,7 +235,7 @@ spec:
         resources: [etcdguards]
   matchConditions:
     - name: has-deletion-protection
-      expression: params.spec.?policy.?deletionProtection.orValue(false) == true
+      expression: params.spec.?policy.?deletionProtection.orValue(true) == true
     # Entries without a claim belong to pods whose data is not on a PVC.
     - name: has-recorded-a-claim
       expression: params.?status.?volumes.orValue({}).exists(uid, has(params.status.volumes[uid].claim))

@@ -329,7 +329,6 @@ function guardManifest({ members }: EtcdCluster): string {
     metadata: { name: 'etcd', namespace: 'default' },
     spec: {
       selector: { matchLabels: { app: 'etcd' } },
-      policy: { deletionProtection: true },
       ...(shared && { members: { addresses } }),
     },
   });

@@ -60,7 +60,7 @@ export interface Policy {
    * Also, etcd's operator gets a warning instead of a denial. Defaults to `Deny`.
    */
   readonly shutdown?: 'Deny' | 'Allow' | undefined;
-  /** If true, the claims in `status.volumes` are kept even while etcd is stopped or its guard is suspended. */
+  /** Unless false, the claims in `status.volumes` are kept even while etcd is stopped or its guard is suspended. */
   readonly deletionProtection?: boolean | undefined;
   /** The lag, in raft entries, at which a voter no longer counts as healthy. */
   readonly maxRaftLag: number;

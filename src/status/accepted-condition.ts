@@ -1,7 +1,6 @@
 import { isAutoMade, hasSeenQuorumOrIsSuspended } from '../kubernetes/guards/auto-made.ts';
 import { matchesLabels, formatSelector } from '../kubernetes/guards/label-selector.ts';
 import type { ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import { getDeletionProtection, listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
 import type { EtcdGuard } from '../kubernetes/guards/guard-resource.ts';
 import type { Protection } from '../kubernetes/guards/unprotected-pods.ts';
 import {
@@ -87,25 +86,14 @@ function checkOverlap({ object, snapshot, namespaceGuards }: GuardWithContext): 
     .filter(({ selector }) => selector !== null && pods.some(({ labels }) => matchesLabels(selector, labels)));
   const autoMade = others.filter((other) => other.autoMade);
   const userGuards = others.filter((other) => !other.autoMade);
-  if (!isAutoMade(object.metadata)) {
-    const protector = autoMade.find(({ protectsClaims }) => protectsClaims);
-    return protector !== undefined && getDeletionProtection(object) === undefined
-      ? buildProtectorCondition(protector.name)
-      : buildOverlapCondition(userGuards.map(({ name }) => name));
-  }
+  if (!isAutoMade(object.metadata)) return buildOverlapCondition(userGuards.map(({ name }) => name));
   // The user guards that take precedence, as in `keepGuardsWithPrecedence`.
-  const superseding = userGuards
-    .filter((other) => other.hasSeenQuorumOrIsSuspended || !hasSeenQuorumOrIsSuspended({ object }))
-    .filter((other) => other.setsDeletionProtection || listProtectedClaims(object).length === 0);
+  const superseding = userGuards.filter(
+    (other) => other.hasSeenQuorumOrIsSuspended || !hasSeenQuorumOrIsSuspended({ object }),
+  );
   return superseding.length > 0
     ? buildYieldCondition(superseding.map(({ name }) => name))
     : buildOverlapCondition(autoMade.map(({ name }) => name));
-}
-
-/** Builds the condition of a user guard that would end the deletion protection of an auto-made guard by omission. */
-function buildProtectorCondition(autoGuard: string): AcceptedCondition {
-  const message = `the auto-made EtcdGuard ${autoGuard} has deletion protection, and takes precedence until this one sets spec.policy.deletionProtection to true or false`;
-  return buildFalseCondition('OverlapsAnotherGuard', message);
 }
 
 /**

@@ -6,7 +6,8 @@ import { buildFalseCondition, buildTrueCondition, type ConditionState } from '..
 import { claimsIn } from '../kubernetes/api/resources.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import {
-  getDeletionProtection,
+  getDeletionProtectionField,
+  hasDeletionProtection,
   listProtectedClaims,
   listRecordedClaims,
 } from '../kubernetes/guards/deletion-protection.ts';
@@ -29,14 +30,16 @@ export async function readUnprotectedClaims({ object, snapshot }: ResolvedGuard)
   return new Map((await Promise.all(reads.map((read) => read.catch(onApiError([]))))).flat());
 }
 
-/** Builds the DeletionProtected condition. Returns null unless `policy.deletionProtection` is true. */
+/** Builds the DeletionProtected condition. Returns null if deletion protection is off, or does not apply. */
 export function buildDeletionProtectedCondition(
   guard: KubernetesObject,
   unprotected: UnprotectedClaims = new Map(),
 ): ConditionState | null {
-  if (getDeletionProtection(guard) !== true) return null;
+  if (!hasDeletionProtection(guard)) return null;
   const recorded = listRecordedClaims(guard);
   if (recorded.length === 0) {
+    // An etcd without PVCs, such as a control plane's, lacks nothing unless their protection was asked for.
+    if (getDeletionProtectionField(guard) === undefined) return null;
     return buildFalseCondition(
       'NoClaimRecorded',
       'deletion protection is on, but keeps nothing: no member with data on a PVC has answered',
@@ -69,7 +72,7 @@ export function describeDeletionProtection({
 
 /** Returns a note if the guard has claims that deletion protection could keep, but that protection is off. */
 export function describeMissingDeletionProtection({ object, cluster }: GuardSnapshot): readonly string[] {
-  if (getDeletionProtection(object) === true || listRecordedClaims(object).length === 0) return [];
+  if (hasDeletionProtection(object) || listRecordedClaims(object).length === 0) return [];
   const { namespace, name } = cluster.guard;
   const advice = describeHowToProtect({ namespace, name, managedBy: findManagingTool(object.metadata) });
   return [`Deletion protection is off in this EtcdGuard. To turn it on: ${advice}.`];

@@ -3,7 +3,7 @@ import { formatNames } from '../decision/messages/format.ts';
 import { API_TIMEOUT_MS, onApiError } from '../kubernetes/api/api.ts';
 import { claimsIn } from '../kubernetes/api/resources.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import { getDeletionProtection } from '../kubernetes/guards/deletion-protection.ts';
+import { hasDeletionProtection } from '../kubernetes/guards/deletion-protection.ts';
 import { claimLooksLikeEtcd, doesEvictionFailClosed } from '../kubernetes/guards/fails-closed.ts';
 import type { Protection } from '../kubernetes/guards/unprotected-pods.ts';
 import { getClaimNames } from '../kubernetes/members/claims.ts';
@@ -12,7 +12,7 @@ import { describeChartUpgrade } from '../text/chart-value.ts';
 
 /** Returns the PVCs that have neither a sign of etcd nor deletion protection. Skips those that can't be read. */
 export async function readMissedClaims({ object, snapshot }: ResolvedGuard): Promise<readonly string[]> {
-  if (snapshot === null || getDeletionProtection(object) === true) return [];
+  if (snapshot === null || hasDeletionProtection(object)) return [];
   const { guard, livePods, api } = snapshot;
   const names = new Set(livePods.flatMap((pod) => getClaimNames(pod, getMemberPort(guard.spec, pod))));
   const reads = [...names].map((name) =>

@@ -2,7 +2,6 @@ import { findNewerData } from '../decision/last-copy.ts';
 import { API_TIMEOUT_MS, onApiError, type ApiReader } from '../kubernetes/api/api.ts';
 import { podsIn } from '../kubernetes/api/resources.ts';
 import type { ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import { getDeletionProtection } from '../kubernetes/guards/deletion-protection.ts';
 import { guardsIn, parseGuard } from '../kubernetes/guards/guard-resource.ts';
 import { formatSelector, matchesLabels } from '../kubernetes/guards/label-selector.ts';
 import {
@@ -68,13 +67,12 @@ async function readRecordsTakenOver(
 /** Returns the keys of another guard's records if that guard can take them over, and otherwise none. */
 async function readRecordsOfSuccessor(
   name: string,
-  { object, guard: { namespace, spec } }: ClusterSnapshot,
+  { guard: { namespace, spec } }: ClusterSnapshot,
   api: ApiReader,
 ): Promise<readonly string[]> {
   const other = await api.get(guardsIn(namespace), name, API_TIMEOUT_MS);
   const { guard } = other === null ? {} : parseGuard(other);
   if (guard?.status.leader === undefined) return [];
-  if (getDeletionProtection(object) === true && getDeletionProtection(other) === undefined) return [];
   // Its status may be stale. Unless it has pods that this guard does not select, each could leave the records to the other.
   const pods = await api.list(
     podsIn(namespace),

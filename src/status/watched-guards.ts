@@ -3,7 +3,6 @@ import { describeProblems } from './problems.ts';
 import type { OverallHealth } from './weaknesses.ts';
 import type { NamespacedName } from '../kubernetes/guards/names.ts';
 import { isAutoMade, hasSeenQuorumOrIsSuspended, mayBeSuperseded } from '../kubernetes/guards/auto-made.ts';
-import { getDeletionProtection, listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
 import type { WatchedGuard } from '../kubernetes/guards/watched-guard.ts';
 import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { KubernetesApi, KubernetesObject } from '../kubernetes/api/api.ts';
@@ -26,10 +25,6 @@ export interface CachedGuard extends NamespacedName, WatchedGuard, KnownGuard {
   readonly autoMade: boolean;
   /** True if the guard has seen a quorum or is suspended. */
   readonly hasSeenQuorumOrIsSuspended: boolean;
-  /** True if `policy.deletionProtection` is set, to either value. */
-  readonly setsDeletionProtection: boolean;
-  /** True if its deletion protection keeps a claim. */
-  readonly protectsClaims: boolean;
   /** The keys of `status.volumes`. */
   readonly volumeUids: readonly string[];
   /** The cluster's health according to the stored status. It is `trouble` (needs attention) if Accepted is False. */
@@ -66,8 +61,6 @@ export function toCachedGuard(object: KubernetesObject): CachedGuard {
     ...toKnownGuard(guard),
     autoMade,
     hasSeenQuorumOrIsSuspended: hasSeenQuorumOrIsSuspended({ object }),
-    setsDeletionProtection: getDeletionProtection(object) !== undefined,
-    protectsClaims: listProtectedClaims(object).length > 0,
     volumeUids,
     overallHealth,
   };

@@ -519,10 +519,10 @@ test('records the first quorum seen during the review of a PVC, too', async () =
 function record(raftIndex: number): void {
   const entry = { pod: 'etcd-2', claim: 'data-etcd-2', member: 'a3', clusterId: 'c1' };
   const volumes = { 'uid-of-data-etcd-2': { ...entry, raftIndex: String(raftIndex) } };
-  api.put(guardObject({ status: { voters: 3, volumes } }));
+  api.put(guardObject({ spec: { policy: { deletionProtection: false } }, status: { voters: 3, volumes } }));
 }
 
-describe('a PVC that is recorded in the status', () => {
+describe('a recorded PVC without deletion protection', () => {
   beforeEach(() => etcd.stop('etcd-2'));
 
   test('is kept while the other members are behind it, and the denial mentions suspend', async () => {
@@ -605,7 +605,7 @@ describe('right after its StatefulSet is deleted', () => {
 });
 
 function protect(spec: object = {}, metadata: object = {}): void {
-  const policy = { shutdown: 'Allow', deletionProtection: true };
+  const policy = { shutdown: 'Allow' };
   const guard = guardObject({
     spec: { policy, ...spec },
     status: { voters: 3, volumes: recordClaims(PODS) },
@@ -656,10 +656,10 @@ describe('with deletion protection', () => {
     expect(await getOutcomeFor('data-etcd-2')).not.toBe('allowed');
   });
 
-  test('keeps a PVC when a user’s suspended EtcdGuard does not set the field', async () => {
+  test('keeps a PVC when a user’s suspended EtcdGuard takes precedence, and has not recorded it', async () => {
     protect({}, { labels: { 'etcd-guard.io/made-by': 'auto-protect' } });
     api.put(guardObject({ name: 'mine', spec: { suspend: true } }));
-    expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DeletionProtected');
   });
 
   test.each([

@@ -511,14 +511,18 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     expect(await site.tryDelete('pods/etcd-1')).not.toContain('denied');
   });
 
-  test('is completed if it was stored without handOff and shutdown', async () => {
+  test('is completed if it was stored without handOff, shutdown and deletionProtection', async () => {
     const site = await Installation.create('incomplete', sharedEtcd);
     const key = 'etcd-guard.io/discovered';
     const { metadata, spec } = await admin.get(`${site.guards}/etcd`);
-    const written = { ...JSON.parse(metadata.annotations?.[key] ?? ''), handOff: undefined };
+    const written = {
+      ...JSON.parse(metadata.annotations?.[key] ?? ''),
+      handOff: undefined,
+      deletionProtection: undefined,
+    };
     const earlier = await admin.patch(`${site.guards}/etcd`, {
       metadata: { annotations: { [key]: JSON.stringify(written) } },
-      spec: { policy: { handOff: null, shutdown: null } },
+      spec: { policy: { handOff: null, shutdown: null, deletionProtection: null } },
     });
     expect(earlier.spec).not.toEqual(spec);
     await site.waitForGuard({ spec });
@@ -605,7 +609,7 @@ describe('the EtcdGuard that init prints', { timeout: 180_000 }, () => {
     const after = await readPolicy();
     const changed = Object.keys(before).filter((field) => !isDeepStrictEqual(before[field], after[field]));
     expect(report.match(/(?<=changes policy\.)\w+/g)?.toSorted()).toEqual(changed.toSorted());
-    expect(changed.toSorted()).toEqual(['leader', 'maxRaftLag', 'shutdown', 'unknown']);
+    expect(changed.toSorted()).toEqual(['deletionProtection', 'leader', 'maxRaftLag', 'shutdown', 'unknown']);
     expect(report).toContain(`policy.maxRaftLag of EtcdGuard etcd from 7 to ${String(after['maxRaftLag'])}`);
     expect(report).toContain(`${PROTECT} from auto to ${(await admin.get(site.core)).metadata.labels?.[PROTECT]}`);
     expect(await site.applyInit()).not.toContain('applying this changes');
@@ -619,8 +623,8 @@ describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
     site = await Installation.create('protected', sharedEtcd);
     await cluster.install();
     await site.waitForGuard({ spec: { policy: { deletionProtection: true } } });
-    const { stdout } = await cluster.api.kubectl(...'get etcdguards -n protected -o wide'.split(' '));
-    expect(stdout).toMatch(/DELETION PROTECTION +MODE\n.* true +Enforce$/);
+    const list = async () => (await cluster.api.kubectl(...'get etcdguards -n protected -o wide'.split(' '))).stdout;
+    await expect.poll(list, POLL).toMatch(/DELETION PROTECTION +MODE\n.* True +Enforce$/);
     const args = ['status', '-n', 'protected', '--kubeconfig', cluster.api.kubeconfig];
     const status = await execa(process.execPath, [inject('program'), ...args]);
     expect(status.stdout).toContain('Deletion protection keeps data-etcd-0');

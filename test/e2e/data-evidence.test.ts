@@ -22,7 +22,7 @@ const ALLOWED = 'allowed';
 const IN_USE = 'it would be lost as soon as the pod ends';
 const READY = 'but its pod is Ready, so it may be serving clients';
 const UNNAMED = 'etcd has a CORRUPT alarm that names no member';
-const UNTIL_SEEN = { policy: { unknown: 'AllowUntilSeen' } };
+const UNTIL_SEEN = { policy: { unknown: 'AllowUntilSeen', deletionProtection: false } };
 const PATIENT = { timeout: 60_000, interval: 250 };
 
 let cluster: GuardedCluster;
@@ -344,7 +344,7 @@ async function storeWithoutAdvice(guard: ReturnType<typeof buildGuard>): Promise
 describe('an invalid EtcdGuard for other pods', () => {
   // When a review fails, the guard falls back on whether the claim is named like one of etcd.
   test.each(['store', 'etcd'])('has no effect on the PVCs of the StatefulSet %s', async (name) => {
-    const { etcd, follower } = await startEtcd(name);
+    const { etcd, follower } = await startEtcd(name, { guard: { policy: { deletionProtection: false } } });
     await storeWithoutAdvice(buildGuard('other', { members: { addresses: { 'other-0': 'host:99999' } } }));
     onTestFinished(() => api.admin.delete(`${GUARDS}/other`));
     for (const member of etcd.members) await expectClaimDenied(member, IN_USE);
@@ -365,7 +365,7 @@ test('under deletion protection, a scale-down with whenScaled: Delete takes the 
   expect(await api.kubectl('apply', '-f', policy)).toMatchObject({ exitCode: 0 });
   const collector = await api.startControllerManager(['garbagecollector']);
   onTestFinished(async () => void (await collector.kill()));
-  const { etcd } = await startEtcd('shrunk', { guard: { policy: { deletionProtection: true } } });
+  const { etcd } = await startEtcd('shrunk');
   const tryDeleteGuard = () => api.admin.delete(`${GUARDS}/shrunk`, { dryRun: ['All'] }).then(() => ALLOWED, String);
   await expect.poll(tryDeleteGuard, PATIENT).toContain('has deletion protection');
 

@@ -285,7 +285,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     ],
     ['in a namespace labelled disabled', { labels: { [LABEL]: 'disabled' } }, []],
     ['whose protection is lifted', { policy: { deletionProtection: false } }, []],
-    ['without the field deletionProtection', { policy: { deletionProtection: undefined } }, []],
+    ['without the field deletionProtection', { policy: { deletionProtection: undefined } }, KINDS],
     ['without recorded volumes', { status: { volumes: undefined } }, []],
     ['whose data is not on a PVC', { status: { volumes: { 'uid-of-a-pod': RECORD } } }, []],
     [

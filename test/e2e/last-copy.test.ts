@@ -122,8 +122,14 @@ async function waitForPodsGone(etcd: RecoverableEtcd, ordinals: readonly number[
   for (const ordinal of ordinals) await waitUntilGone(api, getPod(etcd, ordinal), WAIT.timeoutMs);
 }
 
+async function turnOffDeletionProtection({ name }: RecoverableEtcd): Promise<void> {
+  await api.admin.patch(`${GUARDS}/${name}`, { spec: { policy: { deletionProtection: false } } });
+}
+
 /** Deletes the claims of an etcd without pods, expects a warning for each, and waits until they are gone. */
 async function deleteAllClaims(etcd: RecoverableEtcd): Promise<void> {
+  await expectDenied(getClaim(etcd, 0), /has deletion protection/);
+  await turnOffDeletionProtection(etcd);
   for (const ordinal of ALL) {
     expect(await deleteClaim(etcd, ordinal)).toContain(
       `its etcd is scaled to 0 or deleted. The data of ${etcd.getPodName(ordinal)} is lost with it`,
@@ -228,6 +234,7 @@ describe.concurrent('a repair is possible', () => {
 
   test('by restoring a snapshot into one member, with the suspend command that the denial prints', async (context) => {
     const etcd = await startEtcd(context, 'one');
+    await turnOffDeletionProtection(etcd);
     const snapshot = await etcd.saveSnapshot();
     await etcd.crash(...ALL);
     await etcd.restore(snapshot, [0]);

@@ -131,7 +131,7 @@ test.each<ReviewScene>([
     deletePod('etcd-2'),
     install(orphaned),
     cacheLags,
-    guard({ spec: { policy: null } }),
+    guard({ spec: { policy: { deletionProtection: false } } }),
   ],
   [
     'lost pod with a hidden directory and a Terminating PVC',

@@ -73,7 +73,8 @@ export class GuardedStatefulSet {
     const pods = Array.from({ length: replicas }, (_, index) => `etcd-${start + index}`);
     this.etcd = new FakeEtcd(pods);
     const status = { ...objects.statusWith(pods), voters: replicas, volumes: objects.recordClaims(pods) };
-    api.put(objects.guardObject({ status }));
+    // Deletion protection would hide the other rules for PVCs. The step `protect` brings it back.
+    api.put(objects.guardObject({ spec: { policy: { deletionProtection: false } }, status }));
     api.put({
       ...objects.statefulSetObject('etcd', replicas),
       spec: {

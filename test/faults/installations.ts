@@ -368,7 +368,7 @@ function buildPolicy({ protection, size, accident }: Installation) {
     ...(protection === 'exemptGroup' ? ['group:system:serviceaccounts:kube-system'] : []),
   ];
   const quorum = size === 1 && accident === 'crash' ? 'Warn' : 'Enforce';
-  return { shutdown: 'Allow', deletionProtection: protection !== 'off', exempt, quorum };
+  return { shutdown: 'Allow', deletionProtection: protection === 'off' ? false : null, exempt, quorum };
 }
 
 /** Sets up the installation after its accident. With `sidecarsCrash` etcd runs on, out of etcd-guard's reach. */

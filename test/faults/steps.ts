@@ -61,7 +61,7 @@ export const lastCopy = guard({ status: { volumes: { 'uid-of-data-etcd-2': { raf
 export const unrecorded = guard({ status: { volumes: null } });
 export const wereFive = all(set({ replicas: 5 }), guard({ status: { voters: 5 } }));
 export const shutdown = policy({ shutdown: 'Allow' });
-export const protect = policy({ shutdown: 'Allow', deletionProtection: true });
+export const protect = policy({ shutdown: 'Allow', deletionProtection: null });
 export const lax = policy({ unknown: 'Allow', quorum: 'Warn' });
 export const neverSeen = all(
   put(objects.secretObject('login', { username: 'root', password: 'secret' })),

@@ -1,7 +1,7 @@
 /** Plays each scene once without a fault, and then again for each fault of each call to the API server or to etcd. */
 import { expect, onTestFinished, vi } from 'vitest';
 import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
-import { getDeletionProtection } from '../../src/kubernetes/guards/deletion-protection.ts';
+import { hasDeletionProtection } from '../../src/kubernetes/guards/deletion-protection.ts';
 import {
   getRawLedger,
   parseGuard,
@@ -57,7 +57,7 @@ function listState({ api }: GuardedStatefulSet, sinceMs: number): readonly strin
   return [
     'guard',
     ...(parseSelector(guard)?.matchLabels?.['app'] === 'etcd' ? ['selector'] : []),
-    ...(getDeletionProtection(guard) === true ? ['protection'] : []),
+    ...(hasDeletionProtection(guard) ? ['protection'] : []),
     ...(guard.metadata.ownerReferences ?? []).map(({ name }) => `owner ${name}`),
     ...Object.values(parseVolumeRecords(guard)).flatMap(({ claim, removed }) => (removed ? [] : `record ${claim}`)),
     ...Object.keys(getRawLedger(guard)).map((uid) => `reservation ${uid}`),

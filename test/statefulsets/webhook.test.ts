@@ -654,7 +654,7 @@ describe('with deletion protection', () => {
     volumeClaimTemplates: [{ metadata: { name: 'data' } }],
     persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete', whenDeleted: 'Delete' },
   };
-  const policy = { shutdown: 'Allow', deletionProtection: true };
+  const policy = { shutdown: 'Allow' };
   const status = { voters: 3, volumes: recordClaims(PODS) };
 
   beforeEach(() => {

@@ -4,10 +4,10 @@ import { parseMemberId } from '../../src/decision/member-id.ts';
 import { ApiError } from '../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { parseGuardStatus } from '../../src/kubernetes/guards/guard-resource.ts';
-import { listRecordedClaims } from '../../src/kubernetes/guards/deletion-protection.ts';
+import { listProtectedClaims, listRecordedClaims } from '../../src/kubernetes/guards/deletion-protection.ts';
 import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.ts';
 import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
-import { readUnprotectedClaims } from '../../src/status/deletion-protection.ts';
+import { buildDeletionProtectedCondition, readUnprotectedClaims } from '../../src/status/deletion-protection.ts';
 import { buildGuardSnapshot } from '../../src/status/guard-snapshot.ts';
 import { readLeftovers } from '../../src/status/leftovers/read.ts';
 import { observe } from '../../src/status/observation.ts';
@@ -493,21 +493,30 @@ describe('PVCs', () => {
   });
 
   test('under deletion protection are listed without the command that ends it, and count as healthy', async () => {
-    expect(findCondition('DeletionProtected')).toBeUndefined();
-    changeSpec({ policy: { deletionProtection: true } });
-    await advance(3_000);
     expect(findCondition('DeletionProtected')).toMatchObject({
       status: 'True',
       message: expect.stringMatching(/keeps data-etcd-0, .* stopped or deleted$/),
     });
     expect(toCachedGuard(api.at('EtcdGuard', 'etcd')).overallHealth).toBe('fine');
+    changeSpec({ policy: { deletionProtection: false } });
+    await advance(3_000);
+    expect(findCondition('DeletionProtected')).toBeUndefined();
+  });
+
+  test.each([
+    [{}, undefined],
+    [{ deletionProtection: false }, undefined],
+    [{ deletionProtection: true }, 'NoClaimRecorded'],
+  ])('are missed by an EtcdGuard that has none only if it asks for their protection: %j', (policy, reason) => {
+    const guard = guardObject({ spec: { policy } });
+    const metadata = { ...guard.metadata, uid: 'uid', resourceVersion: '1' };
+    expect(buildDeletionProtectedCondition({ ...guard, metadata })?.reason).toBe(reason);
   });
 
   test.each([
     ['is terminating', () => api.put(claimObject('data-etcd-1', { terminating: true }))],
     ['has lost its volume', () => api.put(claimObject('data-etcd-1', { phase: 'Lost' }))],
   ])('are not said to be kept by deletion protection if one %s, with or without its pod', async (_, lose) => {
-    changeSpec({ policy: { deletionProtection: true } });
     lose();
     await advance(INTERVAL_MS);
     const others = 'protection keeps data-etcd-0, data-etcd-2, also';
@@ -519,7 +528,6 @@ describe('PVCs', () => {
   });
 
   test('that are all terminating make DeletionProtected False', async () => {
-    changeSpec({ policy: { deletionProtection: true } });
     for (const pod of PODS) api.put(claimObject(`data-${pod}`, { terminating: true }));
     await advance(INTERVAL_MS);
     expect(findCondition('DeletionProtected')).toMatchObject({ status: 'False', reason: 'ClaimTerminating' });
@@ -528,7 +536,6 @@ describe('PVCs', () => {
 
   describe('with break-glass', () => {
     test('are not said to be kept by deletion protection until the override expires', async () => {
-      changeSpec({ policy: { deletionProtection: true } });
       putOverriddenClaim('etcd-1', 2 * INTERVAL_MS);
       await advance(INTERVAL_MS);
       const message =
@@ -541,7 +548,6 @@ describe('PVCs', () => {
     });
 
     test('make DeletionProtected False if no other is left', async () => {
-      changeSpec({ policy: { deletionProtection: true } });
       for (const pod of PODS) putOverriddenClaim(pod, 2 * INTERVAL_MS);
       await advance(INTERVAL_MS);
       expect(findCondition('DeletionProtected')).toMatchObject({ status: 'False', reason: 'ClaimsOverridden' });
@@ -550,14 +556,13 @@ describe('PVCs', () => {
   });
 
   test("that can't be read are still listed under deletion protection", async () => {
-    changeSpec({ policy: { deletionProtection: true } });
     failReads('persistentvolumeclaims', 'timeout');
     await advance(INTERVAL_MS);
     expect(findCondition('DeletionProtected')?.message).toContain('keeps data-etcd-0, data-etcd-1, data-etcd-2');
   });
 
   test.each([
-    [{}, true],
+    [{}, false],
     [{ deletionProtection: false }, true],
     [{ deletionProtection: true }, false],
   ])('with the policy %j get a note that deletion protection is off: %s', async (policy, hasNote) => {
@@ -569,6 +574,7 @@ describe('PVCs', () => {
   });
 
   test('without deletion protection get no command that a GitOps tool would revert', async () => {
+    changeSpec({ policy: { deletionProtection: false } });
     const annotations = { 'argocd.argoproj.io/tracking-id': 'etcd:etcd-guard.io/EtcdGuard:default/etcd' };
     api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, metadata: { ...guard.metadata, annotations } }));
     const notes = await readNotes();
@@ -617,20 +623,14 @@ describe('PVCs', () => {
     expect(getStatus().reason).toBe('ClaimTerminating');
   });
 
-  test.each([
-    [{}, 3],
-    [{ deletionProtection: true }, 0],
-  ])(
-    'move from an EtcdGuard without pods to that of their pods only if it protects them too: %j',
-    async (policy, left) => {
-      changeSpec({ policy: { deletionProtection: true } });
-      const labels = { app: 'renamed' };
-      api.put(guardObject({ name: 'renamed', spec: { selector: { matchLabels: labels }, policy } }));
-      putMembers(labels);
-      await advance(INTERVAL_MS);
-      expect([listClaims().length, listClaims('renamed').length]).toEqual([left, 3]);
-    },
-  );
+  test('move from an EtcdGuard without pods to that of their pods', async () => {
+    const labels = { app: 'renamed' };
+    api.put(guardObject({ name: 'renamed', spec: { selector: { matchLabels: labels } } }));
+    putMembers(labels);
+    await advance(INTERVAL_MS);
+    expect([listClaims().length, listClaims('renamed').length]).toEqual([0, 3]);
+    expect(listProtectedClaims(api.at('EtcdGuard', 'renamed'))).toHaveLength(3);
+  });
 
   describe('that two protected EtcdGuards have recorded', () => {
     const policy = { deletionProtection: true };
@@ -799,6 +799,9 @@ describe('what a repair has left over', () => {
   ])(
     'an override on a %s is shown until that terminates, and changes no other condition',
     async (kind, name, shown) => {
+      // DeletionProtected would name the overridden PVC.
+      changeSpec({ policy: { deletionProtection: false } });
+      await advance(3_000);
       const { conditions } = getStatus();
       await annotate(kind, name, OVERRIDE);
       expect(getStatus().reason).toBe('BreakGlassActive');

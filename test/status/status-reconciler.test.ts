@@ -1016,6 +1016,7 @@ describe('names without "etcd", when the webhook fails closed only for names wit
   test.each([
     ['a label of the PVC has "etcd"', { app: 'my-etcd' }, false],
     ['the PVC has deletion protection', {}, true],
+    ['the PVC has deletion protection by default', {}, undefined],
   ])("are not reported when the pod's name ends in an ordinal, and %s", async (_case, labels, deletionProtection) => {
     closeByName('enabled');
     addPodOnClaim('kv-3', 'data-3', labels);

@@ -17,7 +17,7 @@ to delete it anyway, which would be wrong after a deletion that has succeeded.
 {{- define "etcd-guard.deletionProtection.rules" -}}
 matchConditions:
   - name: has-deletion-protection
-    expression: params.spec.?policy.?deletionProtection.orValue(false) == true
+    expression: params.spec.?policy.?deletionProtection.orValue(true) == true
   # Entries without a claim belong to pods whose data is not on a PVC.
   - name: has-recorded-a-claim
     expression: params.?status.?volumes.orValue({}).exists(uid, has(params.status.volumes[uid].claim))

@@ -13,7 +13,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   NotReplaced: [
     'protected',
-    "Your own EtcdGuard selects the pods, but can't take over yet. It has not seen a quorum, does not select all of the pods, or omits `deletionProtection` and so would end deletion protection. The EtcdGuard that auto-protect created stays.",
+    "Your own EtcdGuard selects the pods, but can't take over yet. It has not seen a quorum, or does not select all of the pods. The EtcdGuard that auto-protect created stays.",
     'Correct your EtcdGuard; the Event says what is wrong.',
   ],
   QuorumNotEnforced: [

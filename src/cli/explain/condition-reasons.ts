@@ -299,7 +299,7 @@ const OTHER_REASONS: Explanations = {
   ],
   NoClaimRecorded: [
     'deletion protection covers no PVC',
-    'Deletion protection is on, but no member whose data is on a PVC has responded yet.',
+    'The EtcdGuard has policy.deletionProtection: true, but no member whose data is on a PVC has responded yet.',
     'If the data is not on a PVC, move it to one: only PVCs can be protected.',
   ],
   AuditMode: [

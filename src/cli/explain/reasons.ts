@@ -119,7 +119,7 @@ const OTHER_REASONS: Explanations = {
   ],
   DeletionProtected: [
     'denied (PersistentVolumeClaim, StatefulSet, Namespace, EtcdGuard)',
-    "The EtcdGuard has policy.deletionProtection: true, and the request would delete a PVC that holds the cluster's data, the namespace of that PVC, or the EtcdGuard. Deletion protection also applies while etcd is stopped or deleted, and while the EtcdGuard is suspended (spec.suspend: true). It applies to operators too. The garbage collector can delete such a PVC only after its member has been removed from etcd.",
+    "The request would delete a PVC that holds the cluster's data, the namespace of that PVC, or the EtcdGuard. Deletion protection is on unless the EtcdGuard has policy.deletionProtection: false. It also applies while etcd is stopped or deleted, and while the EtcdGuard is suspended (spec.suspend: true). It applies to operators too. The garbage collector can delete such a PVC only after its member has been removed from etcd.",
     describeOverride("the PVC's data is lost", 'pvc PVC'),
   ],
   InternalError: [

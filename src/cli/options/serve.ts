@@ -94,7 +94,8 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid E
     '--auto-protect': 'create an EtcdGuard for each etcd cluster that has none. The manifests set this flag by default',
     '--auto-protect-secrets':
       'let auto-protect read all Secrets to find certificates and passwords. No password is then sent to `members.addresses`. Requires the component auto-protect-secrets',
-    '--auto-protect-deletion-protection': 'turn on deletion protection in the EtcdGuards that auto-protect creates',
+    '--auto-protect-deletion-protection':
+      'keep deletion protection on in the EtcdGuards that auto-protect creates. Without this flag, auto-protect turns it off in them',
     '--auto-protect-limit NUMBER': [
       'the maximum number of EtcdGuards that auto-protect creates in one namespace',
       { default: '100' },

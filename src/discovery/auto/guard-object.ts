@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import type { KubernetesObject } from '../../kubernetes/api/api.ts';
 import { AUTO_MADE_LABELS, DISCOVERED_ANNOTATION } from '../../kubernetes/guards/auto-made.ts';
+import { hasDeletionProtection } from '../../kubernetes/guards/deletion-protection.ts';
 import { guardSpec } from '../../kubernetes/guards/guard-resource-schema.ts';
 import type { LabelSelector } from '../../kubernetes/guards/label-selector.ts';
 import { asRecord, parseJson, type Json } from '../../text/json.ts';
@@ -32,8 +33,8 @@ interface WantedFields extends DiscoveredFields {
 /** The part of the policy that is the same in all auto-made guards. */
 const FIXED_POLICY = { unknown: 'AllowUntilSeen', shutdown: 'Allow' } as const;
 
-/** The policy fields that auto-protect removes when a user takes its guard over, unless the user has applied them. */
-export const RELEASED_POLICY_FIELDS = ['leader', 'handOff', 'quorum', 'unknown', 'shutdown'];
+/** The policy fields that never outlast a takeover, unless the user has applied them. */
+const RELEASED_POLICY_FIELDS = ['leader', 'handOff', 'quorum', 'unknown', 'shutdown'];
 
 const lenientRecord = z.record(z.string(), z.unknown()).catch({});
 
@@ -52,9 +53,8 @@ const rawGuard = z.object({
 export function buildGuard({ object, owner }: FoundEtcd, { deletionProtection, ...discovered }: WantedFields): Json {
   const { name, namespace } = object.metadata;
   const fields = { ...discovered, handOff: AUTOMATED_CALLERS };
-  const protection = deletionProtection && { deletionProtection };
   const { policy, ...spec } = buildSpec(fields);
-  const written = { ...fields, ...protection, owner: owner?.uid };
+  const written = { ...fields, deletionProtection, owner: owner?.uid };
   return {
     apiVersion: 'etcd-guard.io/v1alpha1',
     kind: 'EtcdGuard',
@@ -65,7 +65,7 @@ export function buildGuard({ object, owner }: FoundEtcd, { deletionProtection, .
       annotations: { [DISCOVERED_ANNOTATION]: JSON.stringify(written) },
       ownerReferences: owner === null ? [] : [toOwnerReference(owner)],
     },
-    spec: { ...spec, policy: { ...policy, ...FIXED_POLICY, ...protection } },
+    spec: { ...spec, policy: { ...policy, ...FIXED_POLICY, deletionProtection } },
   };
 }
 
@@ -98,12 +98,13 @@ export function buildUpdatePatch(
   const protection = chooseProtection(policy, lastWritten, deletionProtection, isAdopted);
   // A stored guard may lack `policy.shutdown`. A user who wants shutdowns denied sets it to Deny, and that value is kept.
   const shutdown = policy['shutdown'] === undefined ? { shutdown: FIXED_POLICY.shutdown } : {};
-  const policyChanges = { ...shutdown, ...protection };
-  if (changes.length + Object.keys(policyChanges).length === 0 && hasOwners(guard, owners)) return null;
+  const policyChanges = { ...shutdown, ...protection.policy };
+  const hasChanges = changes.length > 0 || Object.keys({ ...shutdown, ...protection.written }).length > 0;
+  if (!hasChanges && hasOwners(guard, owners)) return null;
   const annotationValue = {
     ...lastWritten,
     ...Object.fromEntries(changes),
-    ...protection,
+    ...protection.written,
     ...(revision && { revision }),
     ...(etcd?.owner && { owner: etcd.owner.uid }),
   };
@@ -137,13 +138,18 @@ function planOwners(guard: KubernetesObject, etcd: FoundEtcd | null, lastWritten
 }
 
 /**
- * Returns the patch for `policy.deletionProtection`. A missing field is no edit, since a stored guard may lack it.
- * `false` is one, and holds until the guard is adopted.
+ * Returns the changes to `policy.deletionProtection`, and to the record of what auto-protect wrote. A missing field is
+ * no edit. A user's `true` stays, and a user's `false` holds until the guard is adopted.
  */
 function chooseProtection(policy: Json, lastWritten: Json, isWanted: boolean, isAdopted: boolean) {
   const live = policy['deletionProtection'];
-  if (isWanted) return live === undefined || (live === false && isAdopted) ? { deletionProtection: true } : {};
-  return live === true && lastWritten['deletionProtection'] === true ? { deletionProtection: null } : {};
+  const written = lastWritten['deletionProtection'];
+  const isEdited = live !== undefined && live !== written;
+  if (live !== isWanted && (!isEdited || (isWanted && isAdopted))) {
+    return { policy: { deletionProtection: isWanted }, written: { deletionProtection: isWanted } };
+  }
+  // With a record of the unwanted value, a user's later edit to that value would not count as one, and be undone.
+  return { policy: {}, written: written === !isWanted ? { deletionProtection: null } : {} };
 }
 
 /** True if auto-protect stored the guard without `policy.handOff`, and nobody has edited its spec since. */
@@ -177,7 +183,7 @@ function buildMergePatch(before: unknown, after: unknown): unknown {
 /**
  * Builds a merge patch that turns an auto-made guard into a user guard. Returns null unless a user has applied their
  * own EtcdGuard over it, such as the output of `init`. The patch removes auto-protect's policy fields, except those
- * that the user applied, and except `deletionProtection`, which does not end by omission.
+ * that the user applied.
  */
 export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
   const applied = [getLastApplied(guard), ...getServerSideAppliedFields(guard)]
@@ -190,7 +196,7 @@ export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
     );
   if (applied === undefined) return null;
   const { policy } = applied.spec;
-  const policyKeysToRemove = RELEASED_POLICY_FIELDS.filter((key) => !(key in policy));
+  const policyKeysToRemove = listReleasedPolicyFields(guard).filter((key) => !(key in policy));
   return {
     metadata: {
       resourceVersion: guard.metadata.resourceVersion,
@@ -200,6 +206,17 @@ export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
     },
     spec: { policy: buildNullFields(policyKeysToRemove) },
   };
+}
+
+/**
+ * Returns the policy fields that auto-protect removes when a user takes its guard over, unless the user has applied
+ * them. Deletion protection is then on, unless it was a user who turned it off.
+ */
+export function listReleasedPolicyFields(guard: KubernetesObject): readonly string[] {
+  const hasWrittenFalse = parseJsonAnnotation(guard, DISCOVERED_ANNOTATION)['deletionProtection'] === false;
+  return hasWrittenFalse && !hasDeletionProtection(guard)
+    ? [...RELEASED_POLICY_FIELDS, 'deletionProtection']
+    : RELEASED_POLICY_FIELDS;
 }
 
 /** Returns the fields that each server-side apply manager owns, in the shape of the object. */

@@ -1,6 +1,6 @@
 import { ApiError, type KubernetesApi, type KubernetesObject, type Stored } from '../../kubernetes/api/api.ts';
 import { NAMESPACES } from '../../kubernetes/api/resources.ts';
-import { getDeletionProtection, listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
+import { hasDeletionProtection, listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
 import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import type { Namespace } from '../../objects/kinds.ts';
 import type { Logger } from '../../telemetry/logger.ts';
@@ -55,7 +55,7 @@ export class GuardWriter {
     const { name } = guard.metadata;
     const patched = await this.#api.patch(this.#guardResource, name, patch, WRITE_OPTIONS);
     this.#logWrite(name, 'patch');
-    if (getDeletionProtection(patched) === true) return;
+    if (hasDeletionProtection(patched)) return;
     this.reportEndOfProtection(
       guard,
       `etcd-guard now runs without autoProtect.deletionProtection. To keep them, ${describeChartUpgrade('autoProtect.deletionProtection=true')}, or remove the component no-deletion-protection from your kustomization`,

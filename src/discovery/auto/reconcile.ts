@@ -53,7 +53,7 @@ export interface ReconcileContext extends WriterContext {
   /** Delays recreating a guard that a user deleted. */
   readonly backoff: Backoff;
   readonly labelBackoff: LabelBackoff;
-  /** True if auto-made guards get `policy.deletionProtection`. */
+  /** The value of `policy.deletionProtection` in auto-made guards. */
   readonly deletionProtection: boolean;
   readonly quorumPolicy: QuorumPolicy;
 }

@@ -1,5 +1,4 @@
-import { wouldEndDeletionProtection } from '../../kubernetes/guards/auto-made.ts';
-import { getDeletionProtection, listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
+import { hasDeletionProtection, listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
 import { reportsNoLeader } from './guard-changes.ts';
 import { isSelected, selectsPod, type StoredGuard } from './namespace-state.ts';
 import { getPodsOrTemplate, type FoundEtcd } from './found-etcd.ts';
@@ -38,10 +37,6 @@ export function getTakeoverState(
     const problem = `EtcdGuard ${name} has not seen a quorum. See why: kubectl describe etcdguard ${name} -n ${namespace}`;
     return { kind: 'blocked', problem };
   }
-  if (wouldEndDeletionProtection([autoGuard], guards)) {
-    const problem = `it has deletion protection, and EtcdGuard ${guardNames} does not say whether to keep that. Set its spec.policy.deletionProtection to true or false.`;
-    return { kind: 'blocked', problem };
-  }
   // Wait until all pods exist, because the user guards might not select a pod that is absent now.
   const isComplete = etcd.pods.length >= countWantedPods(etcd, autoGuard) && guards.every(seesLeader);
   return isComplete && recordProtectedClaims(guards, autoGuard)
@@ -54,7 +49,7 @@ export function getTakeoverState(
  * protection. They can't record the claim of a member that is down, nor one that no pod uses.
  */
 function recordProtectedClaims(userGuards: readonly StoredGuard[], autoGuard: StoredGuard): boolean {
-  if (userGuards.some(({ object }) => getDeletionProtection(object) === false)) return true;
+  if (userGuards.some(({ object }) => !hasDeletionProtection(object))) return true;
   const recorded = new Set(userGuards.flatMap(({ object }) => listProtectedClaims(object).map(({ uid }) => uid)));
   return listProtectedClaims(autoGuard.object).every(({ uid }) => recorded.has(uid));
 }

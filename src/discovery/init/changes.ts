@@ -5,12 +5,12 @@ import { isAutoMade } from '../../kubernetes/guards/auto-made.ts';
 import { policy as policySchema } from '../../kubernetes/guards/schema.ts';
 import { getField, toRecord, type Json } from '../../text/json.ts';
 import { PROTECT_LABEL } from '../auto/findings.ts';
-import { RELEASED_POLICY_FIELDS } from '../auto/guard-object.ts';
+import { listReleasedPolicyFields } from '../auto/guard-object.ts';
 import { getLastApplied } from '../last-applied.ts';
 import type { EtcdNamespace, ExistingGuard } from './read-namespaces.ts';
 
 /** What the fields mean if they are missing, for those that have no default in the CRD. */
-const IMPLIED_POLICY = { exempt: [], shutdown: 'Deny', deletionProtection: false };
+const IMPLIED_POLICY = { exempt: [], shutdown: 'Deny', deletionProtection: true };
 
 /** Returns a note if the namespace has another value of the label than the one in the manifests. */
 export function describeLabelChange({ object, guards }: EtcdNamespace): readonly string[] {
@@ -40,9 +40,9 @@ export function describePolicyChanges(existing: ExistingGuard | undefined, propo
  * Returns the fields that stay if the manifest omits them. kubectl removes the fields that it applied last time, and
  * auto-protect removes its own when a user takes its guard over.
  */
-function getKeptPolicy(live: KubernetesObject): Json {
+export function getKeptPolicy(live: KubernetesObject): Json {
   const applied = Object.keys(getPolicy(getLastApplied(live)));
-  const removed = new Set([...applied, ...(isAutoMade(live.metadata) ? RELEASED_POLICY_FIELDS : [])]);
+  const removed = new Set([...applied, ...(isAutoMade(live.metadata) ? listReleasedPolicyFields(live) : [])]);
   return Object.fromEntries(Object.entries(getPolicy(live)).filter(([field]) => !removed.has(field)));
 }
 

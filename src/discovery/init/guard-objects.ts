@@ -10,7 +10,8 @@ export function buildGuardObjects(cluster: DiscoveredCluster, members: MembersSp
   const guard = {
     apiVersion: 'etcd-guard.io/v1alpha1',
     kind: 'EtcdGuard',
-    metadata: { name, namespace },
+    // Deletion protection denies the guard's deletion, which would stop the uninstall of a chart that contains it.
+    metadata: { name, namespace, annotations: { 'helm.sh/resource-policy': 'keep' } },
     spec: { selector, ...(Object.keys(members).length > 0 && { members }), policy },
   };
   return [...buildReadRbac(cluster, members), guard];

@@ -1,5 +1,4 @@
 import { statefulSetsIn } from '../../kubernetes/api/resources.ts';
-import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
 import { AUTOMATED_CALLERS, isOwnedByOperator } from '../operators.ts';
@@ -34,16 +33,6 @@ export async function proposePolicy(cluster: DiscoveredCluster, voters: number, 
     },
     notes: [...(isSmall ? [describeSmallCluster(size)] : []), ...(shutdown === null ? [] : [shutdown.note])],
   };
-}
-
-/**
- * Returns the part of `spec.policy` that keeps an existing guard's deletion protection, with a note for the user. A
- * guard without the field would not replace an auto-made one that has it, and would lift the protection of a user's.
- */
-export function keepDeletionProtection(existing: EtcdGuard | undefined) {
-  if (existing?.spec.policy.deletionProtection !== true) return { spec: {}, notes: [] };
-  const note = `EtcdGuard ${existing.name} has deletion protection for its PVCs, and keeps that setting (deletionProtection: true)`;
-  return { spec: { deletionProtection: true }, notes: [note] };
 }
 
 function getIntendedSize(

@@ -13,10 +13,10 @@ import { mayBeBehindMesh, MESH_ADVICE, wantsUser } from '../diagnosis.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
 import { buildBudget, readDisruptionBudgets } from './budget.ts';
-import { describePolicyChanges } from './changes.ts';
+import { describePolicyChanges, getKeptPolicy } from './changes.ts';
 import { buildGuardObjects } from './guard-objects.ts';
-import { keepDeletionProtection, proposePolicy } from './policy.ts';
-import type { EtcdNamespace } from './read-namespaces.ts';
+import { proposePolicy } from './policy.ts';
+import type { EtcdNamespace, ExistingGuard } from './read-namespaces.ts';
 import { keepUserSecrets } from './user-secrets.ts';
 
 /** The objects that protect an etcd cluster, with notes for the user. */
@@ -43,6 +43,7 @@ export async function proposeProtection(
   { reader, nodeCache, testConnection }: InitContext,
 ): Promise<Protection> {
   const existingGuard = findExistingGuard(cluster, namespace);
+  const existing = namespace.guards.find(({ name }) => name === existingGuard);
   const skip = (reason: string): Protection => {
     const note = `EtcdGuard ${existingGuard} already selects its pods: kubectl get etcdguards -n ${namespace.name} shows that EtcdGuard's status`;
     return { objects: null, notes: existingGuard === undefined ? [reason] : [reason, note] };
@@ -55,7 +56,7 @@ export async function proposeProtection(
       objects: [],
       notes: [
         `EtcdGuard ${existingGuard} already selects its pods`,
-        ...describeUnprotectedClaims(cluster, namespace, existingGuard),
+        ...describeUnprotectedClaims(cluster, existing),
         ...weaknesses,
       ],
     };
@@ -65,16 +66,13 @@ export async function proposeProtection(
       `EtcdGuard ${cluster.name} selects other pods, and replacing it would leave them unprotected: delete it if they need no protection, or write an EtcdGuard with another name (docs/reference/etcdguard.md)`,
     );
   }
-  const existing = namespace.guards.find(({ name }) => name === existingGuard);
   const discovered = await discoverConnection(cluster, namespace.namespaceData, testConnection);
   const connectionObstacle = findConnectionObstacle(cluster, discovered, existing);
   if (connectionObstacle !== null) return skip(connectionObstacle);
   const { connection, testResult } = discovered;
   const policy = await proposePolicy(cluster, testResult.kind === 'reached' ? testResult.voters : 0, reader);
-  const kept = keepDeletionProtection(existing);
   const { members, notes: secretNotes } = keepUserSecrets(connection.spec, existing);
-  const proposedPolicy = { ...policy.spec, ...kept.spec };
-  const objects = buildGuardObjects(cluster, members, proposedPolicy);
+  const objects = buildGuardObjects(cluster, members, policy.spec);
   const notes = [
     ...connection.notes,
     testResult.message,
@@ -82,9 +80,8 @@ export async function proposeProtection(
     ...secretNotes,
     ...warnOfVotersWithoutPod(testResult, policy.size, cluster.members.length),
     ...policy.notes,
-    ...kept.notes,
-    ...describePolicyChanges(existing, proposedPolicy),
-    ...describeUnprotectedClaims(cluster, namespace, cluster.name),
+    ...describePolicyChanges(existing, policy.spec),
+    ...describeUnprotectedClaims(cluster, existing),
     ...(await describePlacement(cluster, policy.size, nodeCache)),
   ];
   const budgets = await readDisruptionBudgets(reader, namespace.name);
@@ -119,18 +116,17 @@ function adviseOnFailedTest(
   ];
 }
 
-/** Returns a note if the members have PVCs, and the EtcdGuard of this name will have no deletion protection. */
-function describeUnprotectedClaims(
-  { namespace, members }: DiscoveredCluster,
-  { guards }: EtcdNamespace,
-  name: string,
-): readonly string[] {
-  const existing = guards.find((guard) => guard.name === name);
+/** Returns a note if the members have PVCs, and their EtcdGuard keeps its `deletionProtection: false`. */
+function describeUnprotectedClaims(cluster: DiscoveredCluster, existing: ExistingGuard | undefined): readonly string[] {
+  if (existing === undefined) return [];
+  const { namespace, members } = cluster;
+  const { name, object, spec } = existing;
+  // The manifests replace only an EtcdGuard that has the cluster's name.
+  const policy = name === cluster.name ? getKeptPolicy(object) : spec.policy;
   const claims = members.flatMap((member) => getClaimNames(member.pod, findClientUrl(member)?.port ?? CLIENT_PORT));
-  if (claims.length === 0 || existing?.spec.policy.deletionProtection === true) return [];
-  const when = existing === undefined ? ' after you apply this' : '';
+  if (claims.length === 0 || policy['deletionProtection'] !== false) return [];
   return [
-    `deletion protection is off for its PVCs. To turn it on${when}: ${describeHowToProtect({ namespace, name, managedBy: null })}`,
+    `deletion protection is off for its PVCs. To turn it on: ${describeHowToProtect({ namespace, name, managedBy: null })}`,
   ];
 }
 

@@ -1,7 +1,6 @@
 import type { OwnerReference } from '../../objects/metadata.ts';
 import type { KubernetesObject, ObjectMeta } from '../api/api.ts';
 import type { LivePod } from '../members/live-pod.ts';
-import { getDeletionProtection, listProtectedClaims } from './deletion-protection.ts';
 import { parseGuard, type EtcdGuard } from './guard-resource.ts';
 
 const LABEL_KEY = 'etcd-guard.io/made-by';
@@ -37,28 +36,16 @@ interface HasGuardObject {
 
 /**
  * Returns the guards that apply to a pod, given all guards that select it. User guards take precedence over auto-made
- * guards, with two exceptions. A user guard that has never seen a quorum may have a wrong port or selector, so it does
- * not replace an auto-made guard that has seen one. And deletion protection does not end by omission.
+ * guards, with one exception. A user guard that has never seen a quorum may have a wrong port or selector, so it does
+ * not replace an auto-made guard that has seen one.
  */
 export function keepGuardsWithPrecedence<T extends HasGuardObject>(guards: readonly T[]): readonly T[] {
   const autoMade = guards.filter(({ object }) => isAutoMade(object.metadata));
   if (autoMade.length === 0 || autoMade.length === guards.length) return guards;
   const userGuards = preferUserGuards(guards);
-  if (wouldEndDeletionProtection(autoMade, userGuards)) return autoMade;
   return autoMade.some(hasSeenQuorumOrIsSuspended) && !userGuards.some(hasSeenQuorumOrIsSuspended)
     ? autoMade
     : userGuards;
-}
-
-/** True if an auto-made guard protects claims, and no user guard says whether they should stay protected. */
-export function wouldEndDeletionProtection(
-  autoMade: readonly HasGuardObject[],
-  userGuards: readonly HasGuardObject[],
-): boolean {
-  return (
-    autoMade.some(({ object }) => listProtectedClaims(object).length > 0) &&
-    userGuards.every(({ object }) => getDeletionProtection(object) === undefined)
-  );
 }
 
 /** Returns the user guards if there are any, otherwise the auto-made ones. */

@@ -24,14 +24,19 @@ export function listRecordedClaims(guard: unknown): readonly RecordedClaim[] {
 }
 
 /** Returns `policy.deletionProtection`, or undefined if it is not set. It counts even if other fields are invalid. */
-export function getDeletionProtection(guard: unknown): boolean | undefined {
+export function getDeletionProtectionField(guard: unknown): boolean | undefined {
   const value = toRecord(toRecord(toRecord(guard)['spec'])['policy'])['deletionProtection'];
   return typeof value === 'boolean' ? value : undefined;
 }
 
+/** Deletion protection is on unless the EtcdGuard says `false`. The admission policy has the same rule. */
+export function hasDeletionProtection(guard: unknown): boolean {
+  return getDeletionProtectionField(guard) !== false;
+}
+
 /** Returns the claims that the guard's deletion protection keeps. */
 export function listProtectedClaims(guard: unknown): readonly RecordedClaim[] {
-  return getDeletionProtection(guard) === true ? listRecordedClaims(guard) : [];
+  return hasDeletionProtection(guard) ? listRecordedClaims(guard) : [];
 }
 
 /** True if the guard's deletion protection refuses this claim to the garbage collector, also while etcd-guard is down. */
@@ -39,7 +44,7 @@ export function isKeptFromCollector({ metadata }: KubernetesObject, guard: unkno
   const record = parseVolumeRecords(guard)[metadata.uid];
   // The admission policy has no clock, so it may honour a break-glass that has expired.
   const isGivenUp = metadata.annotations?.[BREAK_GLASS_ANNOTATION] !== undefined || isCollectorExempt(policy);
-  return policy.deletionProtection === true && record !== undefined && record.removed !== true && !isGivenUp;
+  return policy.deletionProtection !== false && record !== undefined && record.removed !== true && !isGivenUp;
 }
 
 /** Returns what a message needs to say how the guard's protection is turned off. */

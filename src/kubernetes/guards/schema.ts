@@ -115,7 +115,7 @@ export const policy = z.strictObject({
   unknown: z.enum(['Deny', 'Allow', 'AllowUntilSeen']).default('Deny'),
   // No default, for the same reason as `exempt`.
   shutdown: z.enum(['Deny', 'Allow']).optional(),
-  // No default: auto-protect takes `false` for a user's choice, and a missing field for none.
+  // A missing field means true. No default: it would be stored, and auto-protect would take it for a user's edit.
   deletionProtection: z.boolean().optional(),
   maxRaftLag: z.int().min(1).max(Number.MAX_SAFE_INTEGER).default(1000),
 });

@@ -54,7 +54,6 @@ export function useTlsPort(namespace: string): object[] {
   return [
     { op: 'replace', path: '/spec/members/port', value: TLS_PORT },
     { op: 'replace', path: '/spec/members/tls/serverName', value: `{pod}.etcd.${namespace}.svc` },
-    { op: 'add', path: '/spec/policy', value: { deletionProtection: true } },
   ];
 }
 

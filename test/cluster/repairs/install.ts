@@ -7,7 +7,7 @@ import { ROOT, run, type RunOptions } from '../driver/programs.ts';
 import { getScope } from '../driver/scope.ts';
 import type { RepairedEtcd } from './etcd.ts';
 import { writeKeys } from './keys.ts';
-import { apply, findEtcdImage, isGuard, isStatefulSet, readManifests, render } from './manifests.ts';
+import { apply, findEtcdImage, isStatefulSet, readManifests, render } from './manifests.ts';
 import { settle } from './protection.ts';
 import { applyVariant, type Variant } from './variant.ts';
 
@@ -58,7 +58,6 @@ function chooseImage(objects: readonly KubernetesObject[]): void {
 }
 
 async function start(etcd: RepairedEtcd, objects: readonly KubernetesObject[]): Promise<void> {
-  for (const { spec } of objects.filter(isGuard)) spec.policy = { ...spec.policy, deletionProtection: true };
   await apply(etcd, objects);
   await settle(etcd);
   await writeKeys(etcd, 'first');

@@ -6,12 +6,7 @@ import { parseAllDocuments } from 'yaml';
 import { QUIET, ROOT, run } from '../driver/programs.ts';
 import type { RepairedEtcd } from './etcd.ts';
 
-interface GuardManifest extends KubernetesObject {
-  spec: { policy?: object };
-}
-
 export const isStatefulSet = (object: KubernetesObject): object is V1StatefulSet => object.kind === 'StatefulSet';
-export const isGuard = (object: KubernetesObject): object is GuardManifest => object.kind === 'EtcdGuard';
 
 function parseManifests(text: string): KubernetesObject[] {
   return parseAllDocuments(text).map((document) => document.toJS());

@@ -185,6 +185,7 @@ describe('a new etcd', () => {
       selector: SELECTOR,
       members: {},
       policy: {
+        deletionProtection: false,
         handOff: MACHINES,
         quorum: 'Enforce',
         unknown: 'AllowUntilSeen',
@@ -701,8 +702,10 @@ describe('an auto-made EtcdGuard of an earlier version', () => {
     const key = 'etcd-guard.io/discovered';
     const written: Json = JSON.parse(findGuard()?.metadata.annotations?.[key] ?? '');
     await edit({
-      metadata: { annotations: { [key]: JSON.stringify({ ...written, handOff: undefined }) } },
-      spec: { policy: { leader: 'Deny', handOff: DEFAULT_CALLERS, maxRaftLag: 1_000 } },
+      metadata: {
+        annotations: { [key]: JSON.stringify({ ...written, handOff: undefined, deletionProtection: undefined }) },
+      },
+      spec: { policy: { leader: 'Deny', handOff: DEFAULT_CALLERS, maxRaftLag: 1_000, deletionProtection: null } },
     });
     await edit({ spec });
     start();
@@ -1143,6 +1146,13 @@ describe('an auto-made EtcdGuard with recorded PVCs', () => {
 
 const setField = (deletionProtection: boolean | null) => edit({ spec: { policy: { deletionProtection } } });
 
+const DISCOVERED = 'etcd-guard.io/discovered';
+
+function applyUserGuard(policy: Json = {}) {
+  const applied = JSON.stringify(guardObject({ spec: { policy } }));
+  return edit({ metadata: { annotations: { 'kubectl.kubernetes.io/last-applied-configuration': applied } } });
+}
+
 const listWarnings = () => events.filter(({ type }) => type === 'Warning').map(({ message }) => message);
 
 describe('deletion protection', () => {
@@ -1153,7 +1163,7 @@ describe('deletion protection', () => {
     ['stopped', async () => install({ replicas: 0 })],
     ['suspended', () => edit({ spec: { suspend: true } })],
     ['deleted', uninstall],
-  ])('is set on the EtcdGuard of an etcd that is %s, and removed without the flag', async (_, change) => {
+  ])('is set on the EtcdGuard of an etcd that is %s, and turned off without the flag', async (_, change) => {
     await installWithClaims();
     await change();
     start({ deletionProtection: true });
@@ -1161,7 +1171,7 @@ describe('deletion protection', () => {
     expect(findGuard()).toHaveProperty(FIELD, true);
     start();
     await advanceSeconds();
-    expect(findGuard()).not.toHaveProperty(FIELD);
+    expect(findGuard()).toHaveProperty(FIELD, false);
     expect(listWarnings()).toEqual([
       expect.stringMatching(/data-etcd-2 has ended: .*-reuse-values --set autoProtect.deletionProtection=true/),
     ]);
@@ -1172,6 +1182,51 @@ describe('deletion protection', () => {
     await setField(true);
     await advanceSeconds(3_600);
     expect(findGuard()).toHaveProperty(FIELD, true);
+  });
+
+  test.each([true, false])('is set to %s in an EtcdGuard that was stored without the field', async (isWanted) => {
+    await installWithClaims();
+    controller.stop();
+    const written: Json = JSON.parse(findGuard()?.metadata.annotations?.[DISCOVERED] ?? '');
+    const annotations = { [DISCOVERED]: JSON.stringify({ ...written, deletionProtection: undefined }) };
+    await edit({ metadata: { annotations }, spec: { policy: { deletionProtection: null } } });
+    start({ deletionProtection: isWanted });
+    await advanceSeconds();
+    expect(findGuard()).toHaveProperty(FIELD, isWanted);
+  });
+
+  test.each([true, false])(
+    'keeps a user’s %s when the flag first agrees with it, and then no longer',
+    async (value) => {
+      start({ deletionProtection: !value });
+      await installWithClaims();
+      await setField(value);
+      for (const deletionProtection of [value, !value]) {
+        start({ deletionProtection });
+        await advanceSeconds();
+        expect(findGuard()).toHaveProperty(FIELD, value);
+      }
+    },
+  );
+
+  test.each([true, false])('keeps a user’s %s that auto-protect wrote before the flag changed', async (value) => {
+    start({ deletionProtection: value });
+    await installWithClaims();
+    await setField(!value);
+    start({ deletionProtection: !value });
+    await advanceSeconds();
+    await setField(value);
+    await advanceSeconds(3_600);
+    expect(findGuard()).toHaveProperty(FIELD, value);
+  });
+
+  test.each([
+    ['is dropped', {}, {}],
+    ['stays if that has it too', { deletionProtection: false }, { deletionProtection: false }],
+  ])('a false from auto-protect %s when a user applies an EtcdGuard of the same name', async (_, policy, expected) => {
+    await installWithClaims();
+    await applyUserGuard(policy);
+    expect(findGuard()).toHaveProperty('spec.policy', expected);
   });
 
   describe('once set by auto-protect', () => {
@@ -1198,24 +1253,19 @@ describe('deletion protection', () => {
       expect(findGuard()).toHaveProperty(FIELD, true);
     });
 
-    test.each([true, false])(
-      'keeps a user’s EtcdGuard from taking over until that sets the field to %s',
-      async (value) => {
-        putUserGuard(HEALTHY);
-        await advanceSeconds(60);
-        expect(events).toMatchObject([
-          { reason: 'NotReplaced', message: expect.stringContaining('deletionProtection') },
-        ]);
-        api.remove('EtcdGuard', 'mine');
-        const volumes = value ? recordClaims(PODS) : {};
-        putUserGuard({ ...HEALTHY, volumes }, { policy: { deletionProtection: value } });
-        await advanceSeconds();
-        expect(findGuard()).toBeNull();
-      },
-    );
+    test.each([
+      [{}, PODS],
+      [{ deletionProtection: true }, PODS],
+      [{ deletionProtection: false }, []],
+    ])('lets a user’s EtcdGuard with the policy %j take over, if it has recorded %j', async (policy, pods) => {
+      putUserGuard({ ...HEALTHY, volumes: recordClaims(pods) }, { policy });
+      await advanceSeconds();
+      expect(findGuard()).toBeNull();
+      expect(events).toMatchObject([{ type: 'Normal', reason: 'GuardRemoved' }]);
+    });
 
     test('stays for the PVC of a member that a user’s EtcdGuard has not reached', async () => {
-      putUserGuard({ ...HEALTHY, volumes: recordClaims(PODS.slice(1)) }, { policy: { deletionProtection: true } });
+      putUserGuard({ ...HEALTHY, volumes: recordClaims(PODS.slice(1)) });
       await advanceSeconds(60);
       expect(findGuard()).toHaveProperty(FIELD, true);
     });
@@ -1229,12 +1279,10 @@ describe('deletion protection', () => {
       expect(listWarnings()).toEqual([expect.stringMatching(/data-etcd-2 has ended: .*protect=disabled/)]);
     });
 
-    test('stays when a user applies an EtcdGuard of the same name without it', async () => {
-      const applied = JSON.stringify(guardObject());
-      await edit({
-        metadata: { annotations: { 'kubectl.kubernetes.io/last-applied-configuration': applied } },
-      });
-      expect(findGuard()).toHaveProperty('spec.policy', { deletionProtection: true });
+    test.each([true, false])('stays %s when a user applies an EtcdGuard of the same name without it', async (value) => {
+      await setField(value);
+      await applyUserGuard();
+      expect(findGuard()).toHaveProperty('spec.policy', { deletionProtection: value });
     });
   });
 });

@@ -111,6 +111,7 @@ describe("an operator's etcd", () => {
     expect(findGuard()?.metadata.ownerReferences).toEqual([owner]);
     expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
     expect(findGuard()).toHaveProperty('spec.policy', {
+      deletionProtection: false,
       handOff: ['Evictions', 'Controllers', 'group:system:serviceaccounts'],
       quorum: 'Enforce',
       unknown: 'AllowUntilSeen',

@@ -86,6 +86,8 @@ kind: EtcdGuard
 metadata:
   name: etcd
   namespace: default
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   selector:
     matchLabels:
@@ -100,6 +102,18 @@ spec:
       - group:system:serviceaccounts
     unknown: AllowUntilSeen
 `;
+
+const withField = (deletionProtection: boolean | undefined, metadata = {}) => {
+  const guard = guardObject({ spec: { policy: { deletionProtection } } });
+  return [{ ...guard, metadata: { ...guard.metadata, ...metadata } }];
+};
+const appliedWith = (value: boolean) => ({
+  annotations: { 'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify(withField(value)[0]) },
+});
+const writtenByAutoProtect = (deletionProtection: boolean) => ({
+  labels: { 'etcd-guard.io/made-by': 'auto-protect' },
+  annotations: { 'etcd-guard.io/discovered': JSON.stringify({ deletionProtection }) },
+});
 
 describe('etcd-guard init', () => {
   test('prints what protects a cluster, and says what it has found', async () => {
@@ -141,22 +155,6 @@ describe('etcd-guard init', () => {
   });
 
   test.each([
-    ['a user', {}],
-    ['auto-protect', { 'etcd-guard.io/made-by': 'auto-protect' }],
-  ])('keeps the deletion protection of an EtcdGuard that %s made', async (_maker, labels) => {
-    const runWith = (deletionProtection: boolean) => {
-      const guard = guardObject({ spec: { policy: { deletionProtection } } });
-      const labelled = { ...guard, metadata: { ...guard.metadata, labels } };
-      return run(new FakeKubernetes(...buildPods(PLAIN_FLAGS), labelled));
-    };
-    expect(await runWith(true)).toMatchObject({
-      out: `${PROTECTION}    deletionProtection: true\n`,
-      err: expect.stringContaining('\n  EtcdGuard etcd has deletion protection for its PVCs'),
-    });
-    expect(JSON.stringify(await runWith(false))).not.toContain('deletionProtection');
-  });
-
-  test.each([
     ['auto', 'from auto to enabled'],
     ['disabled', 'from disabled to enabled'],
     ['enabled', undefined],
@@ -180,17 +178,27 @@ describe('etcd-guard init', () => {
     expect(out).toBe(PROTECTION);
   });
 
-  test.each([
-    ['no EtcdGuard', [], 'etcd'],
-    ['it turned off', [guardObject({ spec: { policy: { deletionProtection: false } } })], 'etcd'],
-    ['an EtcdGuard of another name', [guardObject({ name: 'other' })], 'other'],
-    ['it turned on', [guardObject({ spec: { policy: { deletionProtection: true } } })], undefined],
-  ])('says how to turn deletion protection on only where it is off, for PVCs with %s', async (_, guards, name) => {
-    const { out, err } = await run(
-      new FakeKubernetes(podObject('etcd-0', { spec: claimingSpec('etcd-0') }), ...guards),
-    );
-    expect(/deletion protection is off.*kubectl patch etcdguard (\w+) -n default .*:true/.exec(err)?.[1]).toBe(name);
-    expect(out.includes('deletionProtection')).toBe(name === undefined);
+  describe('for PVCs', () => {
+    const STAYS_OFF = /^ {2}deletion protection is off.*kubectl patch etcdguard etcd -n default .*:true/;
+    const TURNS_ON = /changes policy\.deletionProtection of EtcdGuard etcd from false to true$/;
+
+    test.each([
+      ['no EtcdGuard', [], []],
+      ['no field', withField(undefined), []],
+      ['an applied true', withField(true, appliedWith(true)), []],
+      ['a patched false', withField(false), [STAYS_OFF]],
+      ['an applied false', withField(false, appliedWith(false)), [TURNS_ON]],
+      ["auto-protect's false", withField(false, writtenByAutoProtect(false)), [TURNS_ON]],
+      ["a user's false in auto-protect's EtcdGuard", withField(false, writtenByAutoProtect(true)), [STAYS_OFF]],
+      ['no field under another name', withField(undefined, { name: 'other' }), []],
+      ['false under another name', withField(false, { name: 'other' }), [/is off.*patch etcdguard other .*:true/]],
+    ])('mentions deletion protection only if it is off until then: %s', async (_, guards, notes) => {
+      const pod = podObject('etcd-0', { spec: claimingSpec('etcd-0') });
+      const { out, err } = await run(new FakeKubernetes(pod, ...guards));
+      const lines = err.split('\n').filter((line) => /deletion ?protection/i.test(line));
+      expect(lines).toEqual(notes.map((note) => expect.stringMatching(note)));
+      expect(out).not.toContain('deletionProtection');
+    });
   });
 
   test.each([
@@ -440,6 +448,8 @@ containers:
   describe("for an operator's pods", () => {
     const SERVICE_SELECTOR = `  name: kv
   namespace: default
+  annotations:
+    helm.sh/resource-policy: keep
 spec:
   selector:
     matchLabels:

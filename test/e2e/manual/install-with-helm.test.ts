@@ -181,7 +181,7 @@ describe('other ways to install the chart', { timeout: MINUTES_MS }, () => {
     await cluster.waitForProtection('denied');
     const settings = await readSettings(admin);
     expect(install).toContain(`kind load docker-image ${String(settings['image'])}\n`);
-    expect(settings['spec.policy.deletionProtection']).not.toBe(true);
+    expect(settings['spec.policy.deletionProtection']).toBe(false);
   });
 
   test('the values of docs/install/gitops.md, rendered without a cluster as by Argo CD, give the objects that Helm installs', async () => {

@@ -91,6 +91,7 @@ describe('an EtcdGuard that the reader writes', () => {
 
 describe('an EtcdGuard from the kubectl plugin', () => {
   beforeAll(async () => {
+    await follow('docs/operate/remove-etcd.md:turn-off-protection');
     await checkout.paste(`kubectl delete etcdguards,roles,rolebindings --all
       kubectl label namespace default etcd-guard.io/protect-`);
     await createRootSecret();
@@ -117,9 +118,7 @@ describe('an EtcdGuard from the kubectl plugin', () => {
     expect(await tryAs('EtcdGuardUnverifiable')).toContain('"etcd-1" deleted');
   });
 
-  test('has deletion protection only after the last step', async () => {
-    expect(await tryDeletion('etcdguard etcd')).toContain('"etcd" deleted');
-    await follow('docs/protect/protect-your-etcd.md:deletion-protection');
+  test('has deletion protection without a further step', async () => {
     await expect.poll(() => tryDeletion('etcdguard etcd'), POLL).toContain('has deletion protection');
   });
 });

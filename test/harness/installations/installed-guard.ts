@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { GUARD_USER } from './guarded-cluster.ts';
+import { CLAIM_PROTECTION } from '../kubernetes/claims.ts';
 import { startKubeApiserver, type KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import type { KubeObject } from '../kubernetes/kube-client.ts';
 import { startKubelet, type Kubelet, type RunningPod } from '../kubernetes/kubelet.ts';
@@ -24,6 +25,7 @@ const CONTROLLERS = [
   'namespace',
   'resourcequota',
   'serviceaccount',
+  CLAIM_PROTECTION,
 ];
 
 const podSchema = z.object({

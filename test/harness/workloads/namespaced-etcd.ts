@@ -17,8 +17,8 @@ export async function startLedEtcd(firstHost: number): Promise<EtcdCluster> {
  * Creates a namespace with the StatefulSet `etcd`, and reports the pods that its controller creates as running these
  * members. No kubelet runs them, so several namespaces can share one etcd cluster.
  */
-export async function runInNamespace({ admin }: KubeApiserver, namespace: string, etcd: EtcdCluster): Promise<void> {
-  const path = `/api/v1/namespaces/${namespace}`;
+export async function runInNamespace(api: KubeApiserver, namespace: string, etcd: EtcdCluster): Promise<void> {
+  const { admin } = api;
   const { port } = etcd.member('etcd-0');
   const command = ['etcd', '--data-dir=/data/etcd', `--listen-client-urls=http://0.0.0.0:${port}`];
   const containers = [
@@ -28,6 +28,12 @@ export async function runInNamespace({ admin }: KubeApiserver, namespace: string
   const set = statefulSet(options, { replicas: 3, port, spec: { nodeName: 'node-a', containers } });
   await admin.create('/api/v1/namespaces', { metadata: { name: namespace } });
   await admin.create(`/apis/apps/v1/namespaces/${namespace}/statefulsets`, { ...set, metadata: { name: 'etcd' } });
+  await reportRunning(api, namespace, etcd);
+}
+
+/** Reports the pods of the namespace's StatefulSet `etcd` as running these members, and their PVCs as bound. */
+export async function reportRunning({ admin }: KubeApiserver, namespace: string, etcd: EtcdCluster): Promise<void> {
+  const path = `/api/v1/namespaces/${namespace}`;
   for (const { name, host } of etcd.members) {
     const status = {
       phase: 'Running',

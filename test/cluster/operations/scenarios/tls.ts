@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { kubectl } from '../../driver/programs.ts';
+import { waitUntil } from '../../driver/wait.ts';
 import { awaitProtected, deleteFollower, expectLeaderKept, readRoles } from '../checks.ts';
 import { applyEtcdWithTls, KUSTOMIZE, uninstallGuard } from '../installations.ts';
 import type { Scenario } from '../scenario.ts';
+
+const UNPROTECT = JSON.stringify({ spec: { policy: { deletionProtection: false } } });
 
 export const TLS: Scenario = {
   name: 'tls',
@@ -10,6 +13,8 @@ export const TLS: Scenario = {
   installation: KUSTOMIZE,
   changesInstallation: true,
   async run(stage) {
+    await kubectl('patch', 'etcdguard', 'etcd', '-n', 'etcd', '--type=merge', '-p', UNPROTECT);
+    await waitUntil('the protection is lifted', () => kubectl('delete', 'namespace', 'etcd', '--dry-run=server'));
     await kubectl('delete', 'namespace', 'etcd', '--timeout=5m');
     await applyEtcdWithTls('protected');
     await awaitProtected(stage);

@@ -100,7 +100,6 @@ async function recreateGuard({ etcd, terminal }: Site): Promise<void> {
     assert.match(await terminal.paste(command), /^etcdguard\S+ (created|configured)$/m);
     await awaitGuarded(etcd);
   }
-  await etcd.patchGuard({ policy: { deletionProtection: true } });
 
   const alias = `shopt -s expand_aliases\n${readBlock('docs/reference/command-line.md:alias')}`;
   const { stdout } = await terminal.attempt(
