@@ -4,8 +4,8 @@
 # The script does not delete etcd's pods or their data. At the end it checks that etcd-guard's objects are gone, and
 # counts the pods that still have injected content.
 #
-# Warning: Deletion protection ends. Kubernetes then deletes the PVCs whose owner was deleted, and their data is lost.
-# Look for such PVCs first (docs/install/uninstall.md).
+# Warning: Deletion protection ends. Kubernetes then deletes the PVCs and namespaces whose owner was deleted, and their
+# data is lost. Look for them first (docs/install/uninstall.md).
 #
 #   uninstall.sh [--keep-guards] [--dry-run]
 #

@@ -47,7 +47,7 @@ const CONTAINED = [
   /^kubectl create --raw \S+\/eviction /,
   /^kubectl (?:patch|delete|annotate) etcdguard /,
   /^kubectl (?:patch|label|set env|rollout restart) statefulset\b/,
-  /^kubectl patch pvc .*"ownerReferences":null/,
+  /^kubectl patch (?:pvc|namespace) .*"ownerReferences":null/,
   /^kubectl create rolebinding etcd-guard-edit /,
   /^kubectl apply -f - <<EOF$/,
   /^kubectl (?:rollout undo|scale) deployment\/etcd-guard\b/,

@@ -152,6 +152,33 @@ describe('without auto-protect', { timeout: TIMEOUT_MS }, () => {
     expect(await checkout.paste(`helm list -n ${name} --uninstalling --deployed --failed --short`)).toBe('');
     await expectProtected(name);
   });
+
+  test('"Stop pending deletions" keeps a namespace whose owner is deleted through scripts/uninstall.sh', async () => {
+    const OWNER = 'ClusterRole/tenant';
+    const { uid } = (
+      await guard.api.admin.create('/apis/rbac.authorization.k8s.io/v1/clusterroles', { metadata: { name: 'tenant' } })
+    ).metadata;
+    const ownerReferences = [{ apiVersion: 'rbac.authorization.k8s.io/v1', kind: 'ClusterRole', name: 'tenant', uid }];
+    for (const namespace of ['forgotten', 'saved']) {
+      await protectWithInit(namespace);
+      await expectProtected(namespace);
+      await guard.api.admin.patch(`/api/v1/namespaces/${namespace}`, { metadata: { ownerReferences } });
+    }
+    const checkOwner = () => checkout.show(readBlock('docs/operate/overrides.md:check-owner', { OWNER }));
+    expect(await checkOwner()).toMatch(new RegExp(`^UID +DELETED\n${uid} +<none>$`));
+
+    await checkout.paste(`kubectl delete ${OWNER}`);
+    expect(await checkout.paste(readBlock('docs/operate/overrides.md:list-owned-namespaces'))).toBe(
+      `forgotten\n  ${OWNER} ${uid}\nsaved\n  ${OWNER} ${uid}`,
+    );
+    expect(await checkOwner()).toContain('NotFound');
+    await checkout.paste(readBlock('docs/operate/overrides.md:keep-namespace', { NS: 'saved' }));
+    expect(await listKeptClaims('forgotten')).toBe(CLAIMS);
+
+    expect(await checkout.show('scripts/uninstall.sh')).toContain('etcd-guard is gone, and nothing of it is left');
+    await expectGone('forgotten');
+    expect(await listKeptClaims('saved')).toBe(CLAIMS);
+  });
 });
 
 const listImages = () => checkout.paste("kubectl get pods -n etcd-guard -o 'jsonpath={..containers[0].image}'");
