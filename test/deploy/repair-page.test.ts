@@ -36,7 +36,12 @@ test.each([
 
 test('the blocks are plain commands, and override the protection of a PVC only once its volume is retained', () => {
   for (const { commands } of BLOCKS) {
-    const lines = commands.replaceAll('\\\n', '').split('\n');
+    // Only a dry run may be repeated, because a later attempt could delete a new object of the same name.
+    const plain = commands.replace(
+      /^for try in \$\(seq \d+\); do ([^&;]* --dry-run=server [^&;]*) && break; sleep \d+; done$/,
+      '$1',
+    );
+    const lines = plain.replaceAll('\\\n', '').split('\n');
     for (const line of lines) expect(line).toMatch(/^ *(kubectl |etcd-guard (restore|replace) |jq |rm |SSH |--)/);
     expect(commands).not.toMatch(/\$\w|#|deletionProtection/);
     expect(commands).not.toMatch(/(?<!"persistentVolumeReclaimPolicy":"Retain"[^]*) pvc .*break-glass/);

@@ -57,9 +57,9 @@ export function toPod(pod: Pod, cluster: SimulatedCluster): PodObject {
   });
 }
 
-export function toClaim({ name, uid, volume, isTerminating }: Claim): ClaimObject {
+export function toClaim({ name, uid, volume, isTerminating, labels = {}, annotations = {} }: Claim): ClaimObject {
   return {
-    metadata: { name, uid, ...(isTerminating && DELETED) },
+    metadata: { name, uid, labels, annotations, ...(isTerminating && DELETED) },
     spec: volume === null ? {} : { volumeName: volume.name },
     status: { phase: volume === null ? 'Pending' : 'Bound' },
   };

@@ -33,6 +33,8 @@ export interface RunOptions {
 
 export class DenialError extends ExpectedError {}
 
+export class PolicyDenialError extends DenialError {}
+
 /** The calls that change something other than the annotations. */
 export const CHANGES = new Set(
   'patchStatefulSet retainVolume labelPod deletePod deleteClaim moveLeader removeMember addMember'.split(' '),
@@ -55,7 +57,7 @@ export async function runCommand(cluster: SimulatedCluster, options: RunOptions 
     new Proxy(port, {
       get(target, key) {
         const method: unknown = Reflect.get(target, key);
-        if (typeof method !== 'function' || key === 'isDenial') return method;
+        if (typeof method !== 'function' || key === 'isDenial' || key === 'isPolicyDenial') return method;
         return async (...args: readonly unknown[]): Promise<unknown> => {
           throwIfInterrupted();
           const name = args.includes('dry-run') ? `${String(key)} (dry run)` : String(key);
@@ -181,6 +183,7 @@ function createKubernetes(cluster: SimulatedCluster, witness: Witness): Kubernet
     findDefaultStorageClass: async () => null,
     isAllowed: async () => true,
     isDenial: (error) => error instanceof DenialError,
+    isPolicyDenial: (error) => error instanceof PolicyDenialError,
     findWebhookProblem: async () => null,
     async patchStatefulSet([test, change]) {
       if (test?.value !== cluster.generation) fail('the test of the patch has failed');
@@ -208,8 +211,10 @@ function createKubernetes(cluster: SimulatedCluster, witness: Witness): Kubernet
       pod.isTerminating = true;
       if (gracePeriodSeconds === 0 || pod.claims === null) cluster.pods = cluster.pods.filter((other) => other !== pod);
     },
-    async deleteClaim({ metadata }) {
+    async deleteClaim({ metadata }, mode) {
       const claim = cluster.claims.find(({ uid }) => uid === metadata?.uid) ?? fail('Conflict');
+      if (cluster.policy?.keeps(claim)) throw new PolicyDenialError('the policy keeps this PVC');
+      if (mode === 'dry-run') return;
       witness.check('a PVC was deleted', claim.name, {
         'while its member was listed': witness.wasListed,
         "that has none of etcd's data": claim.name.startsWith('dumps-'),

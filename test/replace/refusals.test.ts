@@ -4,6 +4,7 @@ import { REPLACE_ANNOTATION } from '../../src/objects/replace-annotation.ts';
 import { PHASE_ANNOTATION } from '../../src/objects/restore-annotation.ts';
 import { refuse, type Refusal } from '../../src/replace/plan/refusals.ts';
 import { buildGuard } from './api-objects.ts';
+import { protect } from './deletion-policy.ts';
 import { DenialError, runCommand, type RunOptions } from './fake-ports.ts';
 import { getPeerUrl, setVariable, usePeerTls, type Shape } from './objects.ts';
 import { snapshot } from './outcome.ts';
@@ -346,6 +347,13 @@ const CASES: Readonly<Record<Exclude<Refusal['kind'], 'rollout-needs-health'>, r
       change: usePeerTls,
       kubernetes: { readService: async () => ({ spec: { clusterIP: 'None' } }) },
       says: /\n {2}kubectl -n shop patch service kv -p '\{"spec":\{"publishNotReadyAddresses":true}}'\n/,
+    },
+  ],
+  'claim-held': [
+    {
+      start: 'Bitnami',
+      prepare: protect,
+      says: /keep the PVC data-kv-1 for[^]*\n {2}kubectl -n shop label pvc data-kv-1 --overwrite etcd-guard.io\/runs=etcd\n/,
     },
   ],
   'script-never-adds': [

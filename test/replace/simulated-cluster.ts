@@ -2,6 +2,7 @@
 import type { V1PodTemplateSpec, V1StatefulSetSpec } from '@kubernetes/client-node';
 import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import type { Pod as PodObject } from '../../src/repair/objects.ts';
+import type { DeletionPolicy } from './deletion-policy.ts';
 import { buildSpec, getPeerUrl, getState, type Provisioner, type Shape } from './objects.ts';
 
 export const CLUSTER_ID = 'c1';
@@ -39,6 +40,8 @@ export interface Claim {
   /** Null until it is bound. */
   volume: Volume | null;
   isTerminating: boolean;
+  labels?: Record<string, string>;
+  annotations?: Record<string, string>;
 }
 
 export interface Pod {
@@ -88,6 +91,8 @@ export class SimulatedCluster {
   scriptErasesData = true;
   hasCorruptAlarm = false;
   hasSpareNode = true;
+  /** Null as in audit mode, or without deletion protection. */
+  policy: DeletionPolicy | null = null;
   nowMs = 0;
   readonly violations: string[] = [];
   readonly provisioner: Provisioner;
@@ -196,6 +201,7 @@ export class SimulatedCluster {
     for (const claim of this.claims.filter(({ isTerminating }) => isTerminating)) this.#finishDeletion(claim);
     this.pods = this.pods.filter(({ isTerminating, isOnLostNode }) => !isTerminating || isOnLostNode);
     this.#elect();
+    this.policy?.tick();
   }
 
   settle(): void {

@@ -4,6 +4,7 @@ import { REPLACE_ANNOTATION } from '../../src/objects/replace-annotation.ts';
 import { LOCK_ANNOTATION } from '../../src/repair/lock.ts';
 import { ExpectedError } from '../../src/text/error.ts';
 import { includesTier } from '../harness/runner/tier.ts';
+import { protect } from './deletion-policy.ts';
 import { CHANGES, runCommand, type Call, type RunOptions } from './fake-ports.ts';
 import { findFaults, findHarm, snapshot } from './outcome.ts';
 import { POD, SimulatedCluster } from './simulated-cluster.ts';
@@ -46,6 +47,7 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
       for (const claim of cluster.claims) claim.isTerminating = claim.name.startsWith('data-');
     },
   },
+  'a PVC that the policy keeps until the next status': { prepare: (cluster) => protect(cluster, 9_000) },
   'an emptyDir': { storage: 'emptyDir', isClusterFast: true },
   "Bitnami's script": { start: 'old Bitnami' },
   'a directory that the new PVC gets again': { provisioner: 'directories by name', request: { force: true } },

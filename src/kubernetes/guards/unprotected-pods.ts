@@ -13,10 +13,10 @@ import {
 import { NAMESPACES } from '../api/resources.ts';
 
 /**
- * The label that users are advised to add so that their pods look like etcd. Any label with the value `etcd` would
+ * The label that users are advised to add so that a pod or a PVC looks like etcd. Any label with the value `etcd` would
  * work; this one is harmless because no selector uses it.
  */
-const SUGGESTED_LABEL = 'etcd-guard.io/runs=etcd';
+export const SUGGESTED_LABEL = 'etcd-guard.io/runs=etcd';
 
 /** What the webhook configuration means for the pods of one guard. */
 export interface Protection {

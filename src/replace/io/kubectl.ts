@@ -14,6 +14,7 @@ import type { Kubernetes, Permission } from '../run/ports.ts';
 
 /** kubectl prints only the message of a denial, whose last line names the reason. */
 const DENIAL = /admission webhook "[\w.-]*etcd-guard\.io" denied the request: (?<cause>.*)[^]*^Reason: (?<reason>\w+)/m;
+const POLICY_DENIAL = /ValidatingAdmissionPolicy 'deletion-protection[\w-]*\.etcd-guard\.io' .* denied request/;
 
 const DEFAULT_CLASS_ANNOTATION = 'storageclass.kubernetes.io/is-default-class';
 
@@ -84,6 +85,10 @@ export class ReplaceKubectl extends Kubectl implements Kubernetes {
     return isByAdmission || hasStatusReason(error, 'Forbidden', 'Invalid');
   }
 
+  isPolicyDenial(error: unknown): boolean {
+    return error instanceof ProcessError && POLICY_DENIAL.test(error.message);
+  }
+
   async findWebhookProblem(pod: string): Promise<string | null> {
     let stderr = '';
     const args = ['pod', pod, '--dry-run=server', '--wait=false'];
@@ -125,7 +130,8 @@ export class ReplaceKubectl extends Kubectl implements Kubernetes {
     return this.deleteByUid(`pods/${name}`, uid, { gracePeriodSeconds });
   }
 
-  deleteClaim({ metadata: { name, uid = '' } = {} }: Claim): Promise<void> {
+  deleteClaim({ metadata: { name = '', uid = '' } = {} }: Claim, mode?: 'dry-run'): Promise<void> {
+    if (mode === 'dry-run') return this.delete(['pvc', name, '--dry-run=server', '--ignore-not-found', '--wait=false']);
     return this.deleteByUid(`persistentvolumeclaims/${name}`, uid);
   }
 }

@@ -45,6 +45,8 @@ type SetupRefusal =
 export type ObstacleRefusal =
   | { readonly kind: 'no-peer-name'; readonly service: string }
   | { readonly kind: 'script-never-adds'; readonly because: 'not-on-kubernetes' | 'auto-tls' }
+  /** `commands` are arguments of kubectl. */
+  | { readonly kind: 'claim-held'; readonly claims: readonly string[]; readonly commands: readonly string[] }
   | ({ readonly kind: 'named-directory' | 'named-directory-layout' } & NamedDirectory)
   | ({ readonly kind: 'named-directory-not-retainable'; readonly detail: string } & NamedDirectory);
 
@@ -261,6 +263,11 @@ function describeRefusal(refusal: Refusal, target: Target): readonly [cause: str
       return [
         `Bitnami's start script can't add the new member ${refusal.because === 'auto-tls' ? 'with ETCD_AUTO_TLS=true' : 'without ETCD_ON_K8S=yes'}`,
         `replace the member by hand: ${formatReplacementLink('if-the-script-does-not-add-the-member')}`,
+      ];
+    case 'claim-held':
+      return [
+        `deletion protection would keep the PVC ${refusal.claims.join(' and ')} for up to half a minute after the member's removal, and meanwhile Bitnami's start script would add the member again on the old volume`,
+        `run the following, so that etcd-guard asks etcd at the moment of the deletion. Then run this command again:\n  ${refusal.commands.map((command) => `${kubectl} ${command}`).join(' && ')}`,
       ];
     case 'named-directory':
       return [

@@ -18,7 +18,10 @@ const POLL_MS = 1_000;
 const QUIET_MS = 2_500;
 /** A check can fail for a moment during an election, or while the members apply a change of the member list. */
 const REFUSAL_PATIENCE_MS = 20_000;
-/** etcd rejects a change of members for 5 s after a reconnect, and webhook calls can fail for 90 s after a node's loss. */
+/**
+ * etcd rejects a change of members for 5 s after a reconnect, the policy can keep a PVC for 30 s after its member's
+ * removal, and webhook calls can fail for 90 s after a node's loss.
+ */
 const FAILURE_PATIENCE_MS = 100_000;
 /** The pause before we repeat an edit that a tool has reverted. A pod from the reverted template can spoil the new volume. */
 const REPEAT_EDIT_MS = 20_000;
@@ -114,9 +117,14 @@ export class Loop {
     const patienceMs = Math.min(isRefusal ? REFUSAL_PATIENCE_MS : FAILURE_PATIENCE_MS, this.#request.timeoutMs / 2);
     this.#failingSinceMs ??= this.#ports.now();
     if (!(error instanceof ExpectedError) || this.#ports.now() - this.#failingSinceMs >= patienceMs) throw error;
-    await this.#wait(
-      isRefusal ? 'for the checks to pass again' : `to repeat a call that failed: ${getErrorMessage(error)}`,
-    );
+    await this.#wait(isRefusal ? 'for the checks to pass again' : this.#describeRetry(error));
+  }
+
+  /** The policy's own message offers overrides, which a wait makes unnecessary. */
+  #describeRetry(error: ExpectedError): string {
+    return this.#ports.kubernetes.isPolicyDenial(error)
+      ? "for the EtcdGuard's status to show that etcd can spare the PVC, which can take half a minute"
+      : `to repeat a call that failed: ${getErrorMessage(error)}`;
   }
 
   #wait(text: string): Promise<void> {

@@ -1,11 +1,15 @@
 /* Reads what the checks of plan/obstacles.ts need, and refuses or warns. */
 import { formatReplacementLink } from '../../decision/messages/repair-page.ts';
+import type { Claim } from '../../repair/objects.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
+import { listCommandsToAskEtcd } from '../plan/held-claims.ts';
 import type { Observation } from '../plan/observation.ts';
-import { findPeerService, listObstacles, type Warning } from '../plan/obstacles.ts';
+import { findPeerService, listObstacles, type Obstacle, type Warning } from '../plan/obstacles.ts';
+import { listOldClaims } from '../plan/progress.ts';
 import type { ReplaceRecord } from '../plan/record.ts';
 import { formatRefusal, formatServicePatch, refuse } from '../plan/refusals.ts';
-import type { Ports } from './ports.ts';
+import { readTemplate } from '../plan/template.ts';
+import type { Kubernetes, Ports } from './ports.ts';
 import type { Request } from './request.ts';
 
 const GOES_ON = 'The old member has been removed already, so this run goes on despite that warning.';
@@ -32,10 +36,32 @@ export async function checkObstacles(
     defaultStorageClass,
     force: request.force || !mayRefuse,
   });
-  return obstacles.map(({ refusal, warning }) => {
+  const held = await checkClaimsCanGoAtOnce(record, observation, kubernetes);
+  return [...obstacles, ...held].map(({ refusal, warning }) => {
     if (refusal === undefined) return `Warning: ${describeWarning(warning, request)}`;
     return mayRefuse ? refuse(refusal) : `Warning: ${formatRefusal(refusal, request)}\n${GOES_ON}`;
   });
+}
+
+/** A script that adds the member leaves no time to retry a deletion. A dry run knows the mode and all overrides. */
+async function checkClaimsCanGoAtOnce(
+  record: ReplaceRecord,
+  observation: Observation,
+  kubernetes: Kubernetes,
+): Promise<readonly Obstacle[]> {
+  if (!readTemplate(observation).scriptAddsMember) return [];
+  const held: Claim[] = [];
+  for (const claim of listOldClaims(record, observation)) {
+    if (listCommandsToAskEtcd(claim).length === 0) continue;
+    await kubernetes.deleteClaim(claim, 'dry-run').catch((error: unknown) => {
+      if (kubernetes.isPolicyDenial(error)) held.push(claim);
+      // The webhook denies the deletion while a healthy member is listed, but sees its removal at once.
+      else if (!kubernetes.isDenial(error)) throw error;
+    });
+  }
+  if (held.length === 0) return [];
+  const claims = held.map(({ metadata }) => metadata?.name ?? '');
+  return [{ refusal: { kind: 'claim-held', claims, commands: held.flatMap(listCommandsToAskEtcd) } }];
 }
 
 function describeWarning(warning: Warning, request: Request): string {

@@ -27,6 +27,8 @@ export interface Kubernetes extends RepairKubernetes {
   isAllowed(permission: Permission): Promise<boolean>;
   /** True if a call has failed because the API server denied it, so that repeating it would not help. */
   isDenial(error: unknown): boolean;
+  /** True if the admission policy of deletion protection has denied the call. It decides by the EtcdGuard's last status. */
+  isPolicyDenial(error: unknown): boolean;
   /** Deletes the pod as a dry run. Returns null if the webhook has asked etcd about it, and otherwise what happened. */
   findWebhookProblem(pod: string): Promise<string | null>;
   patchStatefulSet(patch: readonly PatchOperation[]): Promise<void>;
@@ -34,7 +36,7 @@ export interface Kubernetes extends RepairKubernetes {
   /** These three fail if the object has been replaced. */
   labelPod(pod: Pod, label: string, value: string): Promise<void>;
   deletePod(pod: Pod, gracePeriodSeconds: number): Promise<void>;
-  deleteClaim(claim: Claim): Promise<void>;
+  deleteClaim(claim: Claim, mode?: 'dry-run'): Promise<void>;
 }
 
 /** The members, by the names of their pods. The other calls go to the pods of the latest `ask`. */

@@ -1,0 +1,33 @@
+// The admission policy of deletion protection. test/e2e/other-names.test.ts has the real one.
+import type { Claim, SimulatedCluster } from './simulated-cluster.ts';
+
+export class DeletionPolicy {
+  readonly #cluster: SimulatedCluster;
+  readonly #delayMs: number;
+  /** When each PVC's member was last healthy, by the PVC's UID. */
+  readonly #healthyAtMs = new Map<string, number>();
+
+  constructor(cluster: SimulatedCluster, delayMs: number) {
+    this.#cluster = cluster;
+    this.#delayMs = delayMs;
+    this.tick();
+  }
+
+  tick(): void {
+    const cluster = this.#cluster;
+    for (const pod of cluster.pods.filter((one) => cluster.isRunning(one)))
+      for (const { uid } of pod.claims ?? []) this.#healthyAtMs.set(uid, cluster.nowMs);
+  }
+
+  /** Any break-glass annotation counts as expired. */
+  keeps({ uid, labels = {}, annotations = {}, isTerminating }: Claim): boolean {
+    const hasOverride = 'etcd-guard.io/break-glass' in annotations || labels['etcd-guard.io/protect'] === 'disabled';
+    if (isTerminating || (Object.values(labels).includes('etcd') && !hasOverride)) return false;
+    return this.#cluster.nowMs - (this.#healthyAtMs.get(uid) ?? -Infinity) < this.#delayMs;
+  }
+}
+
+/** Turns the policy on, with a status that takes this long to show a removal or a crash. */
+export function protect(cluster: SimulatedCluster, delayMs = 60_000): void {
+  cluster.policy = new DeletionPolicy(cluster, delayMs);
+}
