@@ -114,7 +114,7 @@ jobs:
           - name: repairs 4
             repairs: single five authorities bitnami no-script stray grow unhooked forced configured
           - name: repairs 5
-            repairs: shrink runbooks options example login probes
+            repairs: shrink runbooks options example login probes unnamed unnamed-by-hand unnamed-script
           - name: release
             release: true
     name: ${{ matrix.part.name }} on kind

@@ -3,11 +3,16 @@ import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } f
 import { z } from 'zod';
 import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
 import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
+import { ReplaceKubectl } from '../../src/replace/io/kubectl.ts';
+import { listCommandsToAskEtcd } from '../../src/replace/plan/held-claims.ts';
+import { readBlock, type BlockId } from '../harness/docs/blocks.ts';
 import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
+import { runInShell } from '../harness/docs/shell.ts';
 import { AutoProtected } from '../harness/installations/auto-protected.ts';
 import { bindClaim, CLAIMS } from '../harness/kubernetes/claims.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
+import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
 import { claim } from '../harness/workloads/etcd-pods.ts';
 import { RecoverableEtcd } from '../harness/workloads/recoverable-etcd.ts';
@@ -89,6 +94,36 @@ async function waitForHealth(etcd: RecoverableEtcd, health: string): Promise<voi
   for (const instance of ['marker', null]) {
     await admin.patch(guard, { metadata: { annotations: { 'argocd.argoproj.io/instance': instance } } });
     await until('the policy sees the change', async () => (await showsTool()) === (instance !== null), WAIT);
+  }
+}
+
+/** Runs a block of the manual for the PVC of this pod. */
+async function follow(block: BlockId, pod: string) {
+  const home = await createTemporaryDirectory('other-names');
+  const { binaries, kubeconfig } = cluster.api;
+  const env = { PATH: `${binaries}:${process.env['PATH']}`, HOME: home.path, KUBECONFIG: kubeconfig };
+  onTestFinished(() => home.remove());
+  return runInShell(readBlock(block, { NS: 'default', PVC: `data-${pod}` }), { extendEnv: false, env });
+}
+
+/** Deletes the pod's PVC as `etcd-guard replace` does, and returns who denies that. */
+async function deleteAsReplace(pod: string, mode?: 'dry-run'): Promise<string> {
+  const { binaries, kubeconfig } = cluster.api;
+  const home = await createTemporaryDirectory('other-names');
+  onTestFinished(() => home.remove());
+  const kubectl = new ReplaceKubectl({
+    command: [`${binaries}/kubectl`, `--kubeconfig=${kubeconfig}`, `--cache-dir=${home.path}`],
+    context: { name: '', server: '', namespace: 'default' },
+    statefulSet: '',
+    signal: AbortSignal.timeout(POLL.timeout),
+  });
+  const { name, uid = '' } = (await admin.get(`${CLAIMS}/data-${pod}`)).metadata;
+  try {
+    await kubectl.deleteClaim({ metadata: { name, uid } }, mode);
+    return ALLOWED;
+  } catch (error) {
+    if (!kubectl.isDenial(error)) throw error;
+    return kubectl.isPolicyDenial(error) ? 'policy' : 'webhook';
   }
 }
 
@@ -244,12 +279,45 @@ describe('the PVC of a member', { timeout: 300_000 }, () => {
     });
   });
 
+  test("is deleted by the manual's steps if the status shows the removal only during their wait", async () => {
+    const etcd = await startForTest('late');
+    await cluster.stopReplica();
+    await etcd.removeMember(2);
+    expect(await scale('late', 2)).toBe(ALLOWED);
+    expect(await deleteAsReplace('late-2')).toBe('policy');
+
+    const [waited] = await Promise.all([
+      follow('docs/repair/members.md:wait-for-pvc', 'late-2'),
+      cluster.startReplica(),
+    ]);
+    expect(waited.stdout).toContain('(server dry run)');
+    expect(await listTerminatingClaims(etcd)).toEqual([]);
+    await follow('docs/repair/members.md:delete-pvc', 'late-2');
+    await waitUntilGone(cluster.api, `${CLAIMS}/data-late-2`, WAIT.timeoutMs);
+  });
+
+  test('is deleted right after the removal once it has the label that `replace` prints', async () => {
+    const etcd = await startForTest('scripted');
+    expect(await deleteAsReplace('scripted-2', 'dry-run')).toBe('policy');
+    const { name, labels = {} } = (await admin.get(`${CLAIMS}/data-scripted-2`)).metadata;
+    for (const command of listCommandsToAskEtcd({ metadata: { name, labels } }))
+      expect(await cluster.api.kubectl(...command.split(' '))).toMatchObject({ exitCode: 0 });
+    expect(await deleteAsReplace('scripted-2', 'dry-run')).toBe('webhook');
+
+    await etcd.removeMember(2);
+    expect(await deleteAsReplace('scripted-2', 'dry-run')).toBe(ALLOWED);
+    expect(await listTerminatingClaims(etcd)).toEqual([]);
+    expect(await deleteAsReplace('scripted-2')).toBe(ALLOWED);
+    expect(await listTerminatingClaims(etcd)).toEqual(['data-scripted-2']);
+  });
+
   test('is deleted in audit mode, with a warning of the policy, and counts once in the report', async () => {
     const etcd = await startForTest('tried');
     await cluster.install('mode=audit');
     const remove = (flag: string) => cluster.api.kubectl('delete', 'pvc', 'data-tried-1', flag);
     const warnings = expect.stringMatching(/^(?=.*\(DeletionProtected\))(?=.*\(DataInUse\))/s);
     await expect.poll(() => remove('--dry-run=server'), POLL).toMatchObject({ exitCode: 0, stderr: warnings });
+    expect(await deleteAsReplace('tried-1', 'dry-run')).toBe(ALLOWED);
     const readTrial = async () => parseTrialRecord(await readGuard(etcd));
     await expect.poll(readTrial, POLL).not.toBeNull();
 

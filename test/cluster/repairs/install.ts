@@ -33,7 +33,7 @@ export async function installStore(etcd: RepairedEtcd): Promise<void> {
 }
 
 async function installKustomization(etcd: RepairedEtcd, directory: string, variant: Variant): Promise<void> {
-  const objects = await render(directory, etcd.namespace);
+  const objects = rename(await render(directory, etcd.namespace), etcd.name);
   const set = objects.find(isStatefulSet)?.spec;
   assert.ok(set, `${directory} has no StatefulSet`);
   chooseImage(objects);
@@ -41,6 +41,14 @@ async function installKustomization(etcd: RepairedEtcd, directory: string, varia
   if (variant.pod?.securityContext?.runAsUser === 0) allowRoot(objects);
   if (variant.scripted) await createScripts(etcd);
   await start(etcd, objects);
+}
+
+/** The PVCs get their names and labels from the StatefulSet, so with another name they have no sign of etcd. */
+function rename(objects: readonly KubernetesObject[], name: string): KubernetesObject[] {
+  const text = JSON.stringify(objects).replaceAll(/(?<="app\.kubernetes\.io\/name":")etcd(?=")|etcd(?=-\d[=.])/g, name);
+  const renamed: KubernetesObject[] = JSON.parse(text);
+  for (const { metadata = {} } of renamed.filter((one) => isStatefulSet(one) || isGuard(one))) metadata.name = name;
+  return renamed;
 }
 
 function allowRoot(objects: readonly KubernetesObject[]): void {

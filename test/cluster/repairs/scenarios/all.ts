@@ -6,6 +6,7 @@ import { earlier, interrupted, latest, previous } from './interruptions.ts';
 import { ordered, wal } from './layouts.ts';
 import { members, missing } from './maintenance.ts';
 import { options, runbooks, shrink } from './operating.ts';
+import { unnamed, unnamedByHand, unnamedScript } from './other-names.ts';
 import { killed, snapshot, stale, volumes } from './outages.ts';
 import { probes } from './probes.ts';
 import { passwordless, quota, replaced, split } from './refusals.ts';
@@ -27,6 +28,9 @@ export const SCENARIOS: readonly Scenario[] = [
   members,
   shrink,
   declined,
+  unnamed,
+  unnamedByHand,
+  unnamedScript,
   volumes,
   stale,
   wal,

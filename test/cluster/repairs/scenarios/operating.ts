@@ -239,6 +239,7 @@ export const shrink: Scenario = {
     );
     await waitUntil('etcd-3 is gone', () => !etcd.pods.has('etcd-3'));
     await readUnusedClaim(site, PVC);
+    await follow(site, 'docs/repair/members.md:wait-for-pvc', { PVC });
     await follow(site, 'docs/repair/members.md:delete-pvc', { PVC });
     assert.equal(await etcd.kubectl('get', 'pvc', PVC, '--ignore-not-found'), '');
     await waitUntil('a voter is missed', async () => (await etcd.kubectl('get', 'etcdguards')).includes('VotersLost'));
