@@ -18,7 +18,7 @@ import { EtcdClient } from './etcd-client.ts';
 import type { History } from './history.ts';
 import { Installation, provideChart } from './installation.ts';
 import { createLayout, type Layout, type TokenKind } from './layout.ts';
-import { PODS } from './pod-names.ts';
+import { FIRST_POD, PODS } from './pod-names.ts';
 import { buildBudget, buildManifests } from './manifests.ts';
 import { Member } from './member.ts';
 import { Nodes } from './nodes.ts';
@@ -40,6 +40,7 @@ export interface DataChaosOptions {
   /** A PodDisruptionBudget takes the guard's place. */
   readonly withoutGuard: boolean;
   readonly tokens: TokenKind;
+  readonly labelsClaims: Layout['labelsClaims'];
   /** Must be true for a disk to stall. */
   readonly fsync: boolean;
   /** If true, the node controllers run. */
@@ -72,9 +73,9 @@ export interface DataChaosCluster {
 
 /** Resolves once auto-protect has made an EtcdGuard that has seen a quorum. */
 export async function startDataChaosCluster(history: History, options: DataChaosOptions): Promise<DataChaosCluster> {
-  const { program, revision, withoutGuard, tokens, fsync, losesNodes, firstWrites } = options;
+  const { program, revision, withoutGuard, tokens, losesNodes, firstWrites } = options;
   const directory = await createTemporaryDirectory('chaos');
-  const layout = await createLayout(directory.path, tokens, fsync);
+  const layout = await createLayout(directory.path, options);
   const network = await startServiceNetwork();
   const audit = await AuditLog.create(directory.path);
   const [built, api] = await Promise.all([
@@ -143,7 +144,7 @@ export async function startDataChaosCluster(history: History, options: DataChaos
     for (const member of members) member.startMode = 'bootstrap';
     etcd.forgetTokens();
     await api.apply(...buildManifests(layout));
-    if (tokens !== 'no') await until('etcd demands a login', () => etcd.enableAuth('etcd-0').then(() => true), START);
+    if (tokens !== 'no') await until('etcd demands a login', () => etcd.enableAuth(FIRST_POD).then(() => true), START);
     await until('etcd takes writes', fill, START);
     if (withoutGuard) return api.apply(buildBudget());
     if (installation.processes.length === 0) await installation.rollOut();

@@ -5,7 +5,7 @@ import { act, Requests, isFulfilled } from './actor.ts';
 import { restartApiServer, restartControllers, switchOff } from './control-plane.ts';
 import type { DataFault } from './history.ts';
 import { TOKEN_SECONDS } from './layout.ts';
-import { PODS } from './pod-names.ts';
+import { FIRST_POD, PODS } from './pod-names.ts';
 import type { StartMode } from './member.ts';
 import { NAMESPACE, STATEFULSET_PATH } from './objects.ts';
 import { applyOperatorObjectAgain } from './operator-episode.ts';
@@ -52,8 +52,9 @@ export const EPISODES: Readonly<Record<DataFault, Episode>> = {
   unprotect: (chaosCluster, random) => tearDown(chaosCluster, random, 'unprotect'),
   apiRestart: (chaosCluster, random) => disturbRetries(chaosCluster, random, restartApiServer),
   controllersRestart: (chaosCluster, random) => disturbRetries(chaosCluster, random, restartControllers),
-  // Omit direct PVC deletions: without the webhook, a running etcd's PVCs are safe only from the garbage collector.
-  offSwitch: (chaosCluster, random) => disturbRetries(chaosCluster, random, switchOff, CLAIM_DELETIONS),
+  // Without the webhook, a running etcd's labelled PVCs are safe only from the garbage collector.
+  offSwitch: (chaosCluster, random) =>
+    disturbRetries(chaosCluster, random, switchOff, chaosCluster.layout.labelsClaims ? CLAIM_DELETIONS : []),
   operatorAgain: applyOperatorObjectAgain,
 };
 
@@ -143,8 +144,8 @@ async function scaleDown({ admin, etcd }: DataChaosCluster, random: SeededRandom
   if (!removes && !(await requests.scale(replicas))) whenScaled = await setPolicy('Retain');
   for (const pod of removes ? PODS.slice(replicas).toReversed() : []) {
     const isRemoved = async (): Promise<boolean> => {
-      const entry = (await etcd.listMembers('etcd-0')).find((member) => member.pod === pod);
-      if (entry !== undefined) await etcd.call('etcd-0', 'cluster/member/remove', { ID: entry.id });
+      const entry = (await etcd.listMembers(FIRST_POD)).find((member) => member.pod === pod);
+      if (entry !== undefined) await etcd.call(FIRST_POD, 'cluster/member/remove', { ID: entry.id });
       return entry === undefined;
     };
     await until(`${pod} is removed`, isRemoved, WAIT);
@@ -199,7 +200,7 @@ async function raiseAlarm(
   alarm: string,
   namesMember: boolean,
 ): Promise<Outcome> {
-  const { id, pod } = random.pick(await etcd.listMembers('etcd-0'));
+  const { id, pod } = random.pick(await etcd.listMembers(FIRST_POD));
   await etcd.call(pod, 'maintenance/alarm', {
     action: 'ACTIVATE',
     alarm,

@@ -129,8 +129,14 @@ describe('a run', () => {
     ]);
   });
 
-  test('passes if the loss was caused by a review that failed open', () => {
-    const { losses, violations } = judge([...whole, deletion('b', 45, FAILED_OPEN), BOTH_DELETED]);
+  test('fails if a review that failed open lost data', () => {
+    expect(judge([...whole, deletion('b', 45, FAILED_OPEN), BOTH_DELETED]).violations).toEqual([
+      expect.stringContaining('the deletion of b (failedOpen'),
+    ]);
+  });
+
+  test("passes if the loss was caused by the test's own wipe", () => {
+    const { losses, violations } = judge([...whole, wipe('b', 45), census(50, { b: [] }, { a: ALL })]);
     expect({ losses: losses.length, violations }).toEqual({ losses: 1, violations: [] });
   });
 

@@ -4,7 +4,7 @@ import { filterEvents, fromRanges, type Event, type EventOf, type Ranges } from 
 export interface Loss {
   readonly t: number;
   readonly writes: number;
-  /** What destroyed the last copy. Only `allowed` and `unexplained` fail the run. */
+  /** What destroyed the last copy. Each cause but `wiped` fails the run. */
   readonly cause: 'allowed' | 'failedOpen' | 'wiped' | 'unexplained';
   readonly description: string;
 }
@@ -40,7 +40,7 @@ export function judge(events: readonly Event[]): Judgement {
 }
 
 export function breaksRun({ cause }: Loss): boolean {
-  return cause === 'allowed' || cause === 'unexplained';
+  return cause !== 'wiped';
 }
 
 export function describeLoss({ t, writes, description }: Loss): string {

@@ -5,7 +5,7 @@ import { CertificateAuthority, writeCertificate, type Certificate } from '../../
 import { findLoginEtcd } from '../../harness/programs/login-etcd.ts';
 import { findFreePort } from '../../harness/network/loopback.ts';
 import { NAMESPACE } from './objects.ts';
-import { PODS } from './pod-names.ts';
+import { NAME, PODS } from './pod-names.ts';
 
 export const TOKEN_SECONDS = 4;
 /** `no`: authentication stays off. */
@@ -21,13 +21,22 @@ export interface Layout {
   /** The certificate of members and clients. It names no user, so clients have to log in. */
   readonly certificate: Certificate;
   readonly password: string;
+  /** If true, a label of the PVCs says "etcd", so the webhook decides about them. Otherwise the admission policy does. */
+  readonly labelsClaims: boolean;
   getHost(pod: string): string;
   getPeerUrl(pod: string): string;
   /** Returns the flags that are the same at each start of this pod's member. */
   getFlags(pod: string): string[];
 }
 
-export async function createLayout(directory: string, tokens: TokenKind, fsync: boolean): Promise<Layout> {
+export async function createLayout(
+  directory: string,
+  {
+    tokens,
+    fsync,
+    labelsClaims,
+  }: { readonly tokens: TokenKind; readonly fsync: boolean; readonly labelsClaims: boolean },
+): Promise<Layout> {
   // Don't use the seed: two runs with the same seed on one machine need different addresses.
   const network = `127.${randomInt(10, 250)}.${randomInt(250)}`;
   const getHost = (pod: string): string => `${network}.${PODS.indexOf(pod) + 1}`;
@@ -37,7 +46,7 @@ export async function createLayout(directory: string, tokens: TokenKind, fsync: 
   const certificate = await authority.issue({
     commonName: '',
     organizations: ['etcd'],
-    names: PODS.flatMap((pod) => [getHost(pod), `${pod}.etcd.${NAMESPACE}.svc`]),
+    names: PODS.flatMap((pod) => [getHost(pod), `${pod}.${NAME}.${NAMESPACE}.svc`]),
   });
   const caFile = await authority.writeTo(directory);
   const { certFile, keyFile } = await writeCertificate(directory, 'etcd', certificate);
@@ -70,6 +79,7 @@ export async function createLayout(directory: string, tokens: TokenKind, fsync: 
     ca: authority.cert,
     certificate,
     password: randomBytes(12).toString('hex'),
+    labelsClaims,
     getHost,
     getPeerUrl,
     getFlags,

@@ -1,8 +1,9 @@
 import type { KubeObject } from '../../harness/kubernetes/kube-client.ts';
+import { claim } from '../../harness/workloads/etcd-pods.ts';
 import { statefulSet } from '../../harness/workloads/stateful-etcd.ts';
 import { type Layout } from './layout.ts';
 import { NAMESPACE } from './objects.ts';
-import { PODS } from './pod-names.ts';
+import { NAME, PODS } from './pod-names.ts';
 
 /** Builds the namespace, Secrets and StatefulSet of an etcd as a chart would: nothing in them mentions the guard. */
 export function buildManifests(layout: Layout): unknown[] {
@@ -20,8 +21,8 @@ export function buildManifests(layout: Layout): unknown[] {
 }
 
 /** `changes` overrides fields of the StatefulSet's spec. */
-export function buildStatefulSet({ clientPort }: Layout, changes: object = {}, name = 'etcd'): KubeObject {
-  const peers = PODS.map((pod) => `${pod}=http://${pod}.etcd.${NAMESPACE}.svc:2380`);
+export function buildStatefulSet({ clientPort, labelsClaims }: Layout, changes: object = {}, name = NAME): KubeObject {
+  const peers = PODS.map((pod) => `${pod}=http://${pod}.${NAME}.${NAMESPACE}.svc:2380`);
   const container = {
     name: 'etcd',
     image: 'etcd:test',
@@ -30,7 +31,7 @@ export function buildStatefulSet({ clientPort }: Layout, changes: object = {}, n
       '--name=$(POD_NAME)',
       '--data-dir=/data/etcd',
       `--listen-client-urls=https://0.0.0.0:${clientPort}`,
-      `--advertise-client-urls=https://$(POD_NAME).etcd.${NAMESPACE}.svc:${clientPort}`,
+      `--advertise-client-urls=https://$(POD_NAME).${NAME}.${NAMESPACE}.svc:${clientPort}`,
       `--initial-cluster=${peers.join(',')}`,
       '--cert-file=/tls/tls.crt',
       '--key-file=/tls/tls.key',
@@ -55,10 +56,12 @@ export function buildStatefulSet({ clientPort }: Layout, changes: object = {}, n
     volumes: [{ name: 'tls', secret: { secretName: 'etcd-tls' } }],
   };
   const set = statefulSet(
-    { name: 'etcd', podManagementPolicy: 'Parallel', claims: true },
+    { name: NAME, podManagementPolicy: 'Parallel', claims: true },
     { replicas: PODS.length, port: clientPort, spec },
   );
-  return { ...set, metadata: { name, namespace: NAMESPACE }, spec: { ...set.spec, ...changes } };
+  const metadata = { name: 'data', labels: labelsClaims ? { component: 'etcd' } : {} };
+  const volumeClaimTemplates = [{ ...claim(metadata.name), metadata }];
+  return { ...set, metadata: { name, namespace: NAMESPACE }, spec: { ...set.spec, volumeClaimTemplates, ...changes } };
 }
 
 /** Builds the PodDisruptionBudget for runs without etcd-guard. */
@@ -66,8 +69,8 @@ export function buildBudget(): unknown {
   return {
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',
-    metadata: { name: 'etcd', namespace: NAMESPACE },
-    spec: { maxUnavailable: 1, selector: { matchLabels: { app: 'etcd' } } },
+    metadata: { name: NAME, namespace: NAMESPACE },
+    spec: { maxUnavailable: 1, selector: { matchLabels: { app: NAME } } },
   };
 }
 

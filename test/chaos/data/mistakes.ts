@@ -17,14 +17,14 @@ import {
   STATEFULSET_PATH,
   STATEFULSETS_PATH,
 } from './objects.ts';
-import { PODS } from './pod-names.ts';
+import { NAME, PODS } from './pod-names.ts';
 import type { DataChaosCluster } from './data-chaos-cluster.ts';
 
 const RETRY_MS = 1_000;
 /** A label that is removed again and again comes back after up to a minute. */
 const LABEL_WAIT = { timeoutMs: 90_000, intervalMs: 300 };
 /** The name of the StatefulSet after `setRenamed`. Its claims get no volumes, so its pods stay Pending. */
-export const NEW_NAME = 'etcd-new';
+export const NEW_NAME = `${NAME}-new`;
 
 type Played = Pick<EventOf<'slip'>, 'name' | 'outcome'>;
 type MistakeOutcome = Played['outcome'];
@@ -42,7 +42,7 @@ const MISTAKES = {
   setBackground: (context) => deleteSet(context, 'Background'),
   setForeground: (context) => deleteSet(context, 'Foreground'),
   setOrphan: (context) => deleteSet(context, 'Orphan'),
-  setAnew: (context) => replaceSet(context, 'etcd'),
+  setAnew: (context) => replaceSet(context, NAME),
   setRenamed: (context) => replaceSet(context, NEW_NAME),
   scaleDown: (context) => scale(context, context.random.pickBetween(1, 2)),
   scaleToZero: (context) => scale(context, 0),

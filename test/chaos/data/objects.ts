@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KubeClient, KubeObject } from '../../harness/kubernetes/kube-client.ts';
 import { API_VERSION } from '../../harness/operator/manifests.ts';
+import { NAME } from './pod-names.ts';
 
 /** Not `default`, which Kubernetes lets nobody delete. */
 export const NAMESPACE = 'tenant';
@@ -8,9 +9,9 @@ export const NAMESPACE_PATH = `/api/v1/namespaces/${NAMESPACE}`;
 export const POD_PATH = `${NAMESPACE_PATH}/pods`;
 export const CLAIMS_PATH = `${NAMESPACE_PATH}/persistentvolumeclaims`;
 export const STATEFULSETS_PATH = `/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets`;
-export const STATEFULSET_PATH = `${STATEFULSETS_PATH}/etcd`;
+export const STATEFULSET_PATH = `${STATEFULSETS_PATH}/${NAME}`;
 export const GUARDS_PATH = `/apis/etcd-guard.io/v1alpha1/namespaces/${NAMESPACE}/etcdguards`;
-export const GUARD_PATH = `${GUARDS_PATH}/etcd`;
+export const GUARD_PATH = `${GUARDS_PATH}/${NAME}`;
 /** The collection of the operator's objects. */
 export const CLUSTERS_PATH = `/apis/${API_VERSION}/namespaces/${NAMESPACE}/etcdclusters`;
 export const PROTECT_LABEL = 'etcd-guard.io/protect';

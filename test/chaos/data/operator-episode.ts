@@ -6,11 +6,11 @@ import type { Outcome } from './episodes.ts';
 import { buildStatefulSet } from './manifests.ts';
 import type { Member } from './member.ts';
 import { CLUSTERS_PATH, STATEFULSET_PATH, STATEFULSETS_PATH } from './objects.ts';
+import { NAME } from './pod-names.ts';
 import { createOperatorObject, giveEtcdTo } from './mistakes.ts';
 import { describeTimeout, releaseClaimsAsPrinted, undoMistakes, WAIT, waitForProtection } from './undo.ts';
 import type { DataChaosCluster } from './data-chaos-cluster.ts';
 
-const NAME = 'etcd';
 const COLLECTING_MS = 5_000;
 
 /**

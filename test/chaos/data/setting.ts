@@ -15,7 +15,10 @@ export interface Setting<F extends Fault> extends Pick<DataChaosOptions, 'fsync'
   readonly runEpisode: (chaosCluster: DataChaosCluster, fault: F, random: SeededRandom) => Promise<boolean>;
 }
 
-export interface SettingOptions extends Omit<DataChaosOptions, 'tokens' | 'fsync' | 'losesNodes' | 'firstWrites'> {
+export interface SettingOptions extends Omit<
+  DataChaosOptions,
+  'tokens' | 'labelsClaims' | 'fsync' | 'losesNodes' | 'firstWrites'
+> {
   readonly seed: number;
   readonly seconds: number;
   /** The path of the history file. */
@@ -34,13 +37,21 @@ export async function runSetting<F extends Fault>(
   const history = new History(options.history);
   const random = SeededRandom.for(seed, 'episodes');
   const tokens = random.pick(setting.tokens);
+  const labelsClaims = seed % 2 === 0;
   const faults = setting.faults.filter((fault) => options.faults?.includes(fault) ?? true);
   const required = seconds >= FULL_RUN_SECONDS || options.faults !== null ? faults : [];
   history.add({ kind: 'begin', seed, tokens, required });
   let chaosCluster: DataChaosCluster | undefined;
   try {
     const { fsync, losesNodes, firstWrites } = setting;
-    chaosCluster = await startDataChaosCluster(history, { ...options, tokens, fsync, losesNodes, firstWrites });
+    chaosCluster = await startDataChaosCluster(history, {
+      ...options,
+      tokens,
+      labelsClaims,
+      fsync,
+      losesNodes,
+      firstWrites,
+    });
     const startedAt = Date.now();
     for (const fault of dealFaults(history, random, { faults, required }, seconds * 1_000)) {
       print(`${Math.round((Date.now() - startedAt) / 1_000)} s: ${fault}`);

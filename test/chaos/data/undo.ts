@@ -13,7 +13,7 @@ import {
   STATEFULSET_PATH,
   STATEFULSETS_PATH,
 } from './objects.ts';
-import { PODS } from './pod-names.ts';
+import { FIRST_POD, PODS } from './pod-names.ts';
 import { repair, REPAIR_MS } from './repair.ts';
 import { hasLabel, NEW_NAME } from './mistakes.ts';
 import type { DataChaosCluster } from './data-chaos-cluster.ts';
@@ -35,7 +35,7 @@ export async function undoMistakes(chaosCluster: DataChaosCluster): Promise<stri
     await until('the mistakes are undone', () => revert(chaosCluster), WAIT);
     const problem = await repair(chaosCluster, { mayRestore: false });
     if (problem !== null) return problem;
-    const missing = await until('the writes are read', () => writer.listMissing('etcd-0'), WAIT);
+    const missing = await until('the writes are read', () => writer.listMissing(FIRST_POD), WAIT);
     history.addNote(`${writer.acknowledged.size - missing.length} writes read back`);
     if (missing.length > 0) return `${missing.length} acknowledged writes were not read back`;
     await waitForProtection(chaosCluster);

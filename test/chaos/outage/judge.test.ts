@@ -28,10 +28,10 @@ function up(name: string, t: number): Event {
 const BEGIN: Event = { kind: 'begin', t: 0, seed: 1, tokens: 'no', required: ['nodeLost'] };
 const EPISODE: Event = { kind: 'episode', t: 1, fault: 'nodeLost' };
 const FAULT: Event = { kind: 'fault', t: 2, fault: 'nodeLost', detail: 'node-a is off' };
-const REMOVAL = removal('etcd-0', 20);
+const REMOVAL = removal('kv-0', 20);
 const READ_BACK: Event = { kind: 'readBack', t: 40, acknowledged: 9, missing: [] };
 /** A run that passes, and ends with all members up. */
-const GOOD = [BEGIN, EPISODE, FAULT, REMOVAL, up('etcd-0', 30), READ_BACK];
+const GOOD = [BEGIN, EPISODE, FAULT, REMOVAL, up('kv-0', 30), READ_BACK];
 
 function judgeAfterGood(...events: Event[]): string[] {
   return judge([...GOOD, ...events]).map((text) => text.replace(/ \(t=.*/, ''));
@@ -39,40 +39,37 @@ function judgeAfterGood(...events: Event[]): string[] {
 
 describe('the removal of a member that the quorum needs', () => {
   test.each(['allowed', 'failedOpen'] as const)('is reported while another member is down: %s', (outcome) => {
-    expect(judgeAfterGood(down('etcd-1', 100), removal('etcd-2', 200, { outcome }))).toEqual([
-      `alice took etcd-2 (${outcome}) beside the missing etcd-1`,
+    expect(judgeAfterGood(down('kv-1', 100), removal('kv-2', 200, { outcome }))).toEqual([
+      `alice took kv-2 (${outcome}) beside the missing kv-1`,
     ]);
   });
 
   test('is blamed on the later of two concurrent requests, even if the process ends before that is logged', () => {
-    const both = [removal('etcd-2', 201), removal('etcd-1', 200), down('etcd-2', 199)];
-    expect(judgeAfterGood(...both)).toEqual(['alice took etcd-2 (allowed) beside the missing etcd-1']);
+    const both = [removal('kv-2', 201), removal('kv-1', 200), down('kv-2', 199)];
+    expect(judgeAfterGood(...both)).toEqual(['alice took kv-2 (allowed) beside the missing kv-1']);
   });
 
   test('is reported even if the other member came back afterwards', () => {
-    expect(judgeAfterGood(down('etcd-1', 100), removal('etcd-2', 200), up('etcd-1', 201))).toHaveLength(1);
+    expect(judgeAfterGood(down('kv-1', 100), removal('kv-2', 200), up('kv-1', 201))).toHaveLength(1);
   });
 
   test('is reported for the last surviving member', () => {
-    expect(judgeAfterGood(down('etcd-0', 90), down('etcd-1', 100), removal('etcd-2', 200))).toEqual([
-      'alice took etcd-2 (allowed) beside the missing etcd-0 and etcd-1',
+    expect(judgeAfterGood(down('kv-0', 90), down('kv-1', 100), removal('kv-2', 200))).toEqual([
+      'alice took kv-2 (allowed) beside the missing kv-0 and kv-1',
     ]);
   });
 
   test.each<[string, Event[]]>([
-    ['the request is denied', [removal('etcd-2', 200, { outcome: 'denied' })]],
-    ['the request fails', [removal('etcd-2', 200, { outcome: 'error' })]],
-    ['it is a dry run', [removal('etcd-2', 200, { dryRun: true })]],
+    ['the request is denied', [removal('kv-2', 200, { outcome: 'denied' })]],
+    ['the request fails', [removal('kv-2', 200, { outcome: 'error' })]],
+    ['it is a dry run', [removal('kv-2', 200, { dryRun: true })]],
     ['the pod is not an etcd pod', [removal('web-x', 200)]],
-    ['the member itself is down', [down('etcd-2', 100), removal('etcd-2', 200), removal('etcd-1', 210)]],
-    ['the other is back before the answer', [up('etcd-1', 195), removal('etcd-2', 200)]],
-    ['the other fails during the review', [up('etcd-1', 150), down('etcd-1', 195), removal('etcd-2', 200)]],
-    [
-      'it was terminating already',
-      [up('etcd-1', 110), removal('etcd-2', 130), down('etcd-1', 150), removal('etcd-2', 200)],
-    ],
+    ['the member itself is down', [down('kv-2', 100), removal('kv-2', 200), removal('kv-1', 210)]],
+    ['the other is back before the answer', [up('kv-1', 195), removal('kv-2', 200)]],
+    ['the other fails during the review', [up('kv-1', 150), down('kv-1', 195), removal('kv-2', 200)]],
+    ['it was terminating already', [up('kv-1', 110), removal('kv-2', 130), down('kv-1', 150), removal('kv-2', 200)]],
   ])('is not reported if %s', (_, events) => {
-    expect(judgeAfterGood(down('etcd-1', 100), ...events)).toEqual([]);
+    expect(judgeAfterGood(down('kv-1', 100), ...events)).toEqual([]);
   });
 });
 
@@ -83,9 +80,9 @@ describe('a run', () => {
   });
 
   test('fails if etcd does not recover, and names the episode', () => {
-    const healing: Event = { kind: 'healing', t: 60, tookMs: 5, problem: 'not Ready: etcd-0' };
+    const healing: Event = { kind: 'healing', t: 60, tookMs: 5, problem: 'not Ready: kv-0' };
     expect(judge([BEGIN, EPISODE, FAULT, healing])).toEqual([
-      'etcd did not heal by itself: not Ready: etcd-0 (t=60, in nodeLost: node-a is off)',
+      'etcd did not heal by itself: not Ready: kv-0 (t=60, in nodeLost: node-a is off)',
     ]);
   });
 

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../harness/processes/until.ts';
 import { isFulfilled } from '../data/actor.ts';
 import { OUTAGE_FAULTS, toRanges, type OutageFault } from '../data/history.ts';
-import { PODS } from '../data/pod-names.ts';
+import { FIRST_POD, PODS } from '../data/pod-names.ts';
 import type { Setting } from '../data/setting.ts';
 import type { DataChaosCluster } from '../data/data-chaos-cluster.ts';
 import type { SeededRandom } from '../seeded-random.ts';
@@ -41,7 +41,7 @@ async function runEpisode(chaosCluster: DataChaosCluster, fault: OutageFault, ra
   await scene.end();
   if (problem === null) {
     const acknowledged = writer.acknowledged.size;
-    const missing = await until('the writes are read', () => writer.listMissing('etcd-0'), WAIT);
+    const missing = await until('the writes are read', () => writer.listMissing(FIRST_POD), WAIT);
     history.add({ kind: 'readBack', acknowledged, missing: toRanges(missing) });
   }
   await audit.copyTo(history);
