@@ -48,7 +48,7 @@ describe('without auto-protect', { timeout: 120_000 }, () => {
 
   beforeAll(async () => {
     await cluster.stopReplica();
-    notes = await checkout.paste(`${UPGRADE} --reset-values --set image.tag=mine`);
+    notes = await checkout.paste(`${UPGRADE} --reset-values --set image.tag=mine,autoProtect.enabled=false`);
     await cluster.startReplica();
     await upgraded.runEtcd('shop');
   });
@@ -147,10 +147,12 @@ describe('with the default installation', { timeout: 180_000 }, () => {
   });
 
   test("the upgrade that explain advises for a name without etcd keeps the chart's other values", async () => {
+    await cluster.upgrade('image.tag=mine');
     const advice = await checkout.paste('etcd-guard explain NoEtcdInName');
     await checkout.paste(`${UPGRADE} ${find(/--reset-then\S+ --set \S+/, advice)}`);
     expect(JSON.parse(await checkout.paste('helm get values etcd-guard -n etcd-guard -o json'))).toEqual({
-      autoProtect: { enabled: true, failurePolicy: 'Fail', deletionProtection: true },
+      autoProtect: { failurePolicy: 'Fail' },
+      image: { tag: 'mine' },
     });
   });
 
