@@ -131,25 +131,29 @@ describe('everyday tasks', () => {
   });
 
   test.each([
-    ['pod', 'etcd-0'],
-    ['pvc', 'data-etcd-0'],
-  ])('the override that explain prints works on a %s whose earlier override has expired', async (kind, name) => {
-    const expired = 'etcd-guard.io/break-glass=earlier etcd-guard.io/break-glass-until=2020-01-01T00:00:00Z';
-    await checkout.paste(`kubectl annotate ${kind} ${name} ${expired}`);
-    expect(await tryDeletion(`${kind} ${name}`)).toContain(DENIED);
-    const names = { ...NAMES, POD: name, PVC: name };
-    await checkout.paste(
-      readExplainedCommand(
-        `kubectl annotate ${kind} ${kind.toUpperCase()} -n NS --overwrite etcd-guard.io/break-glass=`,
-        names,
-      ),
-    );
-    expect(await tryDeletion(`${kind} ${name}`)).toContain(`"${name}" deleted`);
+    ['pod', 'etcd-0', DENIED],
+    // With the annotation, the PVC's webhook fails open, so the admission policy decides.
+    ['pvc', 'data-etcd-0', 'Its break-glass is not active: it ended at 2020-01-01T00:00:00Z'],
+  ])(
+    'the override that explain prints works on a %s whose earlier override has expired',
+    async (kind, name, denial) => {
+      const expired = 'etcd-guard.io/break-glass=earlier etcd-guard.io/break-glass-until=2020-01-01T00:00:00Z';
+      await checkout.paste(`kubectl annotate ${kind} ${name} ${expired}`);
+      expect(await tryDeletion(`${kind} ${name}`)).toContain(denial);
+      const names = { ...NAMES, POD: name, PVC: name };
+      await checkout.paste(
+        readExplainedCommand(
+          `kubectl annotate ${kind} ${kind.toUpperCase()} -n NS --overwrite etcd-guard.io/break-glass=`,
+          names,
+        ),
+      );
+      expect(await tryDeletion(`${kind} ${name}`)).toContain(`"${name}" deleted`);
 
-    const remove = readExplainedCommand('kubectl annotate pod POD -n NS etcd-guard.io/break-glass-', names);
-    await checkout.paste(remove.replace('annotate pod', `annotate ${kind}`));
-    expect(await tryDeletion(`${kind} ${name}`)).toContain(DENIED);
-  });
+      const remove = readExplainedCommand('kubectl annotate pod POD -n NS etcd-guard.io/break-glass-', names);
+      await checkout.paste(remove.replace('annotate pod', `annotate ${kind}`));
+      expect(await tryDeletion(`${kind} ${name}`)).toContain(DENIED);
+    },
+  );
 
   test('a rollout that is held up at the leader finishes after the steps', async () => {
     const { handOff } = Object((await cluster.api.admin.get(GUARD)).spec?.['policy']);
