@@ -37,14 +37,17 @@ export function formatOperatorWarning(denial: string): string {
   return `etcd's operator is not denied (policy.shutdown: Allow). Others would be told: ${why}`;
 }
 
-/** Returns the sentence that a denial adds if the caller may be an unrecognised operator; otherwise an empty string. */
-export function describeOperatorCheck({ request, operatorCheck }: OperatorFacts): string {
+/**
+ * Returns the sentence that a denial adds if the caller may be an unrecognised operator; otherwise an empty string. It
+ * names no user, because the status page shows denials without a login.
+ */
+export function describeOperatorCheck({ operatorCheck }: OperatorFacts): string {
   if (operatorCheck === undefined) return '';
   const role = `the operator of ${operatorCheck.owner.kind} ${operatorCheck.owner.name}`;
   if (operatorCheck.kind === 'failed') {
     return `etcd-guard could not check whether the caller is ${role}, which would be allowed: ${operatorCheck.cause}.`;
   }
   return operatorCheck.kind === 'administrator'
-    ? `If ${request.user.name} is ${role}, add it to policy.exempt, or name the API groups and resources in its role: with a wildcard (*) there it counts as an administrator.`
+    ? `If the caller is ${role}, add it to policy.exempt, or name the API groups and resources in its role: with a wildcard (*) there it counts as an administrator.`
     : '';
 }

@@ -5,6 +5,7 @@ import type { GuardedCluster } from '../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import { hasQuorum, type ClusterView } from '../decision/cluster-view.ts';
 import { isLeaderNamed } from '../decision/messages/missing-pods.ts';
+import { formatMessageWithoutReason } from '../decision/rules/break-glass.ts';
 import type { Answer, Guard, Operation, Reason } from '../decision/situation.ts';
 import type { ObjectMeta } from '../kubernetes/api/api.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
@@ -195,7 +196,7 @@ async function dryRunVerdicts(
 ): Promise<PodJudgedAlone> {
   const { name, nodeName, terminating } = pod;
   const dryRun = async (operation: Operation) => {
-    const result = await reviewLocally(pod, operation, dryRunOptions);
+    const result = withoutOverrideReason(await reviewLocally(pod, operation, dryRunOptions), name);
     // If `protectionGap` lists individual pods, only their deletes bypass the webhook; their evictions are reviewed.
     const isReviewed = operation === 'eviction' && protectionGap?.pods !== undefined;
     const effective = isReviewed ? result : overrideIfUnprotected(result, name, protectionGap);
@@ -216,6 +217,11 @@ async function dryRunVerdicts(
     conclusive: isConclusive(deletion.result),
   };
   return { pod, guard: guard.name, dryRun: eviction.effective, verdict };
+}
+
+/** The status page shows these messages without a login. */
+function withoutOverrideReason<T extends BriefVerdict>(verdict: T, pod: string): T {
+  return verdict.reason === 'BreakGlass' ? { ...verdict, message: formatMessageWithoutReason(pod) } : verdict;
 }
 
 /** Describes a member's answer in a few words. */

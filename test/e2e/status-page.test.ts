@@ -31,6 +31,22 @@ function label({ api }: GuardedCluster, value: string | null): Promise<unknown> 
   return api.admin.patch('/api/v1/namespaces/default', { metadata: { labels } });
 }
 
+/** Waits until the page and its JSON show `sign` on each replica, and checks all that the open port serves then. */
+async function expectNothingPrivate({ replicas }: GuardedCluster, sign: string): Promise<string> {
+  const texts: string[] = [];
+  for (const { url } of replicas) {
+    const read = async (path: string): Promise<string> => (await fetch(`${url}${path}`)).text();
+    for (const path of ['/', '/api/status']) {
+      const readOnceShown = () => read(path).then((text) => text.includes(sign) && text);
+      texts.push(await until(`${path} shows ${sign}`, readOnceShown));
+    }
+    texts.push(await read('/metrics'));
+  }
+  const text = texts.join('\n');
+  expect(text.match(/.{0,60}private.{0,20}/g)).toBeNull();
+  return text;
+}
+
 describe('the status page of two replicas', () => {
   let cluster: GuardedCluster;
   let etcd: GuardedEtcd;
@@ -91,6 +107,31 @@ describe('the status page of two replicas', () => {
         return !(await (await fetch(url)).text()).includes('These pods are not protected now');
       });
     }
+  });
+
+  test('names no user and quotes no override', async () => {
+    const { admin } = cluster.api;
+    const { leader } = await etcd.readRoles();
+    const annotate = (reason: string | null) =>
+      admin.patch(etcd.podPath(leader.name), { metadata: { annotations: { 'etcd-guard.io/break-glass': reason } } });
+    const policy = { exempt: ['private-user', 'group:private-team'], handOff: ['Evictions', 'private-operator'] };
+    await admin.patch(etcd.guardPath, { spec: { policy } });
+    await annotate('private reason');
+    await etcd.evict(leader.name, { dryRun: ['All'] });
+
+    const text = await expectNothingPrivate(cluster, 'Break-glass on');
+    expect(text).toContain('"handOff":["Evictions"]');
+    expect(text).toMatch(/"decisions":\[\{[^}]*"reason":"BreakGlass"/);
+    expect(text).toContain('etcd-guard init -A');
+    const log = () => JSON.stringify(cluster.replicas.map((replica) => replica.log));
+    await expect.poll(log).toContain('private reason');
+
+    // The message of an unprotected pod quotes the verdict that the pod would get.
+    await label(cluster, null);
+    await expectNothingPrivate(cluster, 'it would allow it (BreakGlass)');
+    await label(cluster, 'enabled');
+    await annotate(null);
+    await admin.patch(etcd.guardPath, { spec: { policy: null } });
   });
 
   test('counts the EtcdGuards that have problems without being asked to check them', async () => {

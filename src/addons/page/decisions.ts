@@ -1,3 +1,4 @@
+import { formatMessageWithoutReason } from '../../decision/rules/break-glass.ts';
 import type { DecisionRecord } from '../../webhook/admission/events.ts';
 import type { Mode } from '../../webhook/admission/mode.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
@@ -24,13 +25,14 @@ export class DecisionLog {
   #entries: readonly LoggedDecision[] = [];
 
   add({ guard, ...record }: DecisionRecord): void {
+    const message = record.reason === 'BreakGlass' ? formatMessageWithoutReason(record.pod) : record.message;
     const logged = {
       time: new Date().toISOString(),
       guard: guard && toObjectKey(guard),
       ...record,
       namespace: truncate(record.namespace, MAX_NAME_LENGTH),
       pod: truncate(record.pod, MAX_NAME_LENGTH),
-      message: truncate(record.message, MAX_MESSAGE_LENGTH),
+      message: truncate(message, MAX_MESSAGE_LENGTH),
     };
     this.#entries = [logged, ...this.#entries.slice(0, MAX_DECISIONS - 1)];
   }

@@ -80,7 +80,7 @@ export function renderPage(
               <h2 id="guards-title" tabindex="-1">EtcdGuards</h2>
               ${renderSearchForm(query)}
             </div>
-            ${EXPLANATION} ${guards}
+            ${SCOPE_NOTE} ${EXPLANATION} ${guards}
           </section>
           ${nodes}
           <section aria-labelledby="decisions-title">
@@ -120,6 +120,11 @@ const TAGLINES = {
 const AUDIT_MODE_BANNER = html`<p class="note">
   <strong>Audit mode: nothing is protected.</strong> etcd-guard allows every request. This page shows what it would
   answer when enforcing.
+</p>`;
+
+const SCOPE_NOTE = html`<p class="aside">
+  This page shows only the etcd clusters that have an EtcdGuard. To find the others, run
+  <code>etcd-guard init -A</code>, which changes nothing.
 </p>`;
 
 const EXPLANATION = html`<details class="explanation">

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Router, type Request } from 'express';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
+import { CALLER_KEYWORDS } from '../../kubernetes/guards/schema.ts';
 import { toRecord } from '../../text/json.ts';
 import { escapeJsonControls } from '../../text/sanitize.ts';
 import { MODE_NAMES, withMode } from '../../status/mode.ts';
@@ -191,9 +192,15 @@ function buildStatusItem({ namespace, name }: ListedGuard, lastResult: Observati
   };
 }
 
-/** Returns the parts of a spec that are safe to show, omitting references to credentials. */
+/** Returns the parts of a spec that are safe to show, omitting references to credentials, and users and groups. */
 export function redactSpec(spec: unknown): unknown {
   const { selector, suspend, members, policy } = toRecord(spec);
   const { port, addresses, voters, runOn } = toRecord(members);
-  return { selector, suspend, members: { port, addresses, voters, runOn }, policy };
+  return { selector, suspend, members: { port, addresses, voters, runOn }, policy: policy && redactPolicy(policy) };
+}
+
+function redactPolicy(policy: unknown): unknown {
+  const { exempt: _exempt, handOff, ...settings } = toRecord(policy);
+  const keywords = Array.isArray(handOff) ? handOff.filter((entry) => CALLER_KEYWORDS.has(entry)) : undefined;
+  return { ...settings, handOff: keywords };
 }

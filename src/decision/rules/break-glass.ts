@@ -50,6 +50,11 @@ export const messages: RuleMessages = {
   ],
 };
 
+/** The message for those who may not read the pod, and so must not learn the reason in its annotation. */
+export function formatMessageWithoutReason(pod: string): string {
+  return `Break-glass on ${pod}. etcd was not asked.`;
+}
+
 /**
  * Returns a sentence that explains why the break-glass annotations have no effect, or null
  * if they are absent or valid.

@@ -85,7 +85,7 @@ export const voters = z.int().min(1).max(1_000);
  * keyword would be taken as a user name and never match.
  */
 const KEYWORD_MISSPELLING = /^(eviction|controller)s?$/i;
-const CALLER_KEYWORDS: ReadonlySet<string> = new Set(['Evictions', 'Controllers']);
+export const CALLER_KEYWORDS: ReadonlySet<unknown> = new Set(['Evictions', 'Controllers']);
 
 /** A user name or `group:NAME`. Rejects `group:` followed by nothing or by a space, which would never match. */
 const caller = z

@@ -160,7 +160,7 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     async (user) => {
       expect(await review(webhook, name, user)).toMatchObject({
         allowed: false,
-        message: expect.stringContaining(`If ${user} is the operator of EtcdMember etcd-1, add it to policy.exempt`),
+        message: expect.stringContaining('If the caller is the operator of EtcdMember etcd-1, add it to policy.exempt'),
       });
     },
   );
