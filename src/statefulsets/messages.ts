@@ -12,7 +12,13 @@ import type { Verdict } from '../decision/verdict.ts';
 import { toObjectKey } from '../kubernetes/guards/names.ts';
 import { formatDenial, type Advice, type DenialParts } from '../text/denial.ts';
 import { toSingleLine } from '../text/sanitize.ts';
-import type { ClusterOutcome, RequestOutcome, TooFewVoters, Unverifiable } from './rules.ts';
+import {
+  losesDataByPausing,
+  type ClusterOutcome,
+  type RequestOutcome,
+  type TooFewVoters,
+  type Unverifiable,
+} from './rules.ts';
 import type { ClusterObservation, DataLoss, Shrink } from './shrink.ts';
 
 const SHRINK_LINK = 'docs/repair/members.md#shrink-an-etcd-cluster';
@@ -175,14 +181,16 @@ function explainSpared(shrink: Shrink, removedVoters: readonly MemberView[]): Ex
 function describeDataLoss(shrink: Shrink): string {
   const { deletesClaims, dataLoss } = shrink;
   if (dataLoss?.isTotal) return `All of its data would be lost: ${describeLocation(dataLoss)}.`;
-  return deletesClaims
-    ? 'The PVCs of its pods would be deleted with them (persistentVolumeClaimRetentionPolicy).'
-    : describeLossByRecreation(shrink);
+  if (deletesClaims) return 'The PVCs of its pods would be deleted with them (persistentVolumeClaimRetentionPolicy).';
+  return dataLoss && losesDataByPausing(shrink) ? describeLossOfPod(dataLoss) : describeLossByRecreation(shrink);
 }
 
 /** Says why a Recreate update does not count as a shutdown. Empty for any other request. */
 function describeLossByRecreation({ operation, dataLoss }: Shrink): string {
-  if (operation !== 'recreate' || dataLoss === undefined) return '';
+  return operation === 'recreate' && dataLoss !== undefined ? describeLossOfPod(dataLoss) : '';
+}
+
+function describeLossOfPod(dataLoss: DataLoss): string {
   const verb = dataLoss.data.kind === 'lost' ? 'is' : 'may be';
   return `The data of ${dataLoss.pod} ${verb} lost with its pod: ${describeLocation(dataLoss)}.`;
 }

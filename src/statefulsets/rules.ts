@@ -108,8 +108,14 @@ function isProtectedScaleDown(
 }
 
 /** True if the change stops etcd on purpose. A Recreate update that may lose data is assumed to be a mistake. */
-function isShutdown({ operation, to, dataLoss }: ShrinkForRules): boolean {
-  return operation === 'recreate' ? dataLoss === undefined : to === 0;
+function isShutdown(shrink: ShrinkForRules): boolean {
+  const { operation, to, dataLoss } = shrink;
+  return operation === 'recreate' ? dataLoss === undefined : to === 0 && !losesDataByPausing(shrink);
+}
+
+/** True for a scale-down to 0 that is known to lose data. Unlike a deletion, it suggests that etcd is to come back. */
+export function losesDataByPausing({ operation, from, to, dataLoss, deletesClaims }: ShrinkForRules): boolean {
+  return operation === 'scale' && to === 0 && (dataLoss?.isCertain === true || (deletesClaims === true && from > 0));
 }
 
 /** True if etcd has a leader, and lists no voter in the pods that the request removes. */
@@ -118,12 +124,14 @@ function removesOnlyFormerVoters({ removedPods, view, lastCopyRisk }: Observatio
 }
 
 /**
- * True if the request deletes claims that might hold data. A claim holds data even while its pod does not run.
+ * True if the request deletes volumes that might hold data. A volume holds data even while its member does not run.
  * `whenScaled` deletes a claim only with its pod, so it takes none from a StatefulSet without replicas.
  */
-function mayDeleteData({ operation, deletesClaims, from, guards }: ShrinkForRules, view: ViewForRules): boolean {
+function mayDeleteData(shrink: ShrinkForRules, view: ViewForRules): boolean {
+  const { operation, deletesClaims, from, guards } = shrink;
   const hasSeenEtcd = guards[0].neverSawQuorum !== true || view.leader.kind === 'leaderless';
-  return deletesClaims === true && (from > 0 || operation === 'delete') && hasSeenEtcd;
+  const takesClaims = deletesClaims === true && (from > 0 || operation === 'delete');
+  return (takesClaims || losesDataByPausing(shrink)) && hasSeenEtcd;
 }
 
 /** True if the policy accepts downtime, and the request removes an only voter or pods of several clusters, not their data. */

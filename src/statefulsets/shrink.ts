@@ -17,7 +17,7 @@ export interface ShrinkForRules {
   /** Set if deletion protection keeps some of those claims. */
   readonly protectedBy?: DeletionProtector | undefined;
   /** Absent if the data of all removed pods is known to outlive them. */
-  readonly dataLoss?: Pick<DataLoss, 'data'> | undefined;
+  readonly dataLoss?: Pick<DataLoss, 'isCertain'> | undefined;
   readonly user: Caller;
   /** The guards that select the pods. */
   readonly guards: readonly [GuardForRules, ...GuardForRules[]];
@@ -41,10 +41,12 @@ export interface Shrink extends ShrinkForRules {
   readonly isAuditMode?: boolean;
 }
 
-/** The first of the removed pods whose data is, or may be, lost with it. */
+/** The first of the removed pods whose data is certain to be lost with it, or else the first whose data may be. */
 export interface DataLoss {
   readonly pod: string;
   readonly data: Exclude<DataRetention, { readonly kind: 'retained' }>;
+  /** True if the data is known to be lost with the pod, and is not gone already or kept by deletion protection. */
+  readonly isCertain: boolean;
   /** True if the data of all of etcd's pods is known to be lost. */
   readonly isTotal: boolean;
 }

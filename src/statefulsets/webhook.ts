@@ -21,6 +21,7 @@ import { findLostNodeRepair } from '../decision/messages/lost-node-repair.ts';
 import { findOutOfReachAdvice } from '../decision/messages/out-of-reach.ts';
 import { formatRepairLink } from '../decision/messages/repair-page.ts';
 import { readExactDataRetention } from '../kubernetes/members/data-loss.ts';
+import type { LivePod } from '../kubernetes/members/live-pod.ts';
 import { buildEmptyCluster, type ClusterReader, type ClusterSnapshot } from '../kubernetes/guards/cluster-reader.ts';
 import { listProtectedClaims, toDeletionProtector } from '../kubernetes/guards/deletion-protection.ts';
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
@@ -28,6 +29,8 @@ import { wrapApiError } from '../kubernetes/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../kubernetes/guards/protection.ts';
 import { findSelectingGuards } from '../kubernetes/guards/selecting-guards.ts';
 import { findManagingTool } from '../objects/managing-tool.ts';
+import { hasNothingEverRun } from '../pods/never-started.ts';
+import { isFinished } from '../pods/pod.ts';
 import type { AddOnContext } from '../serve/add-on.ts';
 import { metricDescriptions } from './metrics.ts';
 import {
@@ -200,21 +203,28 @@ async function readRemovedPods(
   remainingMs: () => number,
 ): Promise<Pick<GuardedStatefulSet, 'removedPods' | 'dataLoss'>> {
   if (snapshot === null) return { removedPods: null };
-  const { livePods, guard, api } = snapshot;
+  const { livePods, dataAtRiskByPod, guard, api } = snapshot;
   const removed = livePods.filter((pod) => isPodRemoved(pod, request, facts));
   const losses = await Promise.all(
     removed.map(async (pod) => {
       const data = await readExactDataRetention({ pod, spec: guard.spec }, api, remainingMs);
-      return data.kind === 'retained' ? [] : [{ pod: pod.name, data }];
+      if (data.kind === 'retained') return [];
+      const isKept = dataAtRiskByPod.get(pod.name)?.isKeptFromCollector === true;
+      return [{ pod: pod.name, data, isCertain: data.kind === 'lost' && mayHoldData(pod) && !isKept }];
     }),
   );
-  const [first] = losses.flat();
+  const first = losses.flat().find(({ isCertain }) => isCertain) ?? losses.flat()[0];
   // Claims that are being deleted get a warning of their own.
   const lostCount = losses.flat().filter(({ data }) => data.kind === 'lost' && !data.viaClaimDeletion).length;
   return {
     removedPods: new Set(removed.map(({ name }) => name)),
     ...(first !== undefined && { dataLoss: { ...first, isTotal: lostCount === livePods.length } }),
   };
+}
+
+/** False if nothing has run in the pod, or if it has ended, after which the kubelet removes its emptyDirs. */
+function mayHoldData(pod: LivePod): boolean {
+  return !pod.neverScheduled && !isFinished(pod) && !hasNothingEverRun(pod.object ?? {});
 }
 
 /** The result of reading a StatefulSet. `clusters` is empty if no guard applies to it. */

@@ -31,6 +31,8 @@ const EXCEPTIONS: readonly RegExp[] = [
   // "StatefulSets": this webhook fails open, and each pod still gets its own review.
   /^StatefulSet .*: list etcdguards .*: allowed$/,
   /^StatefulSet scaled .*: get statefulsets .*: allowed$/,
+  // "StatefulSets": no loss is known of pods that can't be read.
+  /scaled to 0 with an emptyDir: list pods .*: allowed$/,
   // "StatefulSets": without the permission to list PVCs, the retention policy decides.
   /idle PVCs: list persistentvolumeclaims is forbidden: allowed$/,
   // "A cluster of its own": if only one of the clusters shows a quorum, it is judged as the only one.

@@ -16,6 +16,7 @@ import {
   oneDown,
   protect,
   set,
+  shutdown,
   warn,
 } from '../faults/steps.ts';
 import { sweepReview, type Request, type ReviewScene } from '../faults/sweep.ts';
@@ -62,6 +63,14 @@ test.each<ReviewScene>([
   ],
   ['StatefulSet scaled back to an empty founder', 'Unverifiable', scale(1), firstAlone],
   ['StatefulSet scaled back from a cluster of two added pods', 'allowed', scale(1), firstAlone, warn],
+  ['StatefulSet scaled to 0 with its PVCs', 'QuorumAtRisk', scale(0), shutdown, deletesClaims],
+  [
+    'StatefulSet scaled to 0 with an emptyDir',
+    'QuorumAtRisk',
+    scale(0),
+    shutdown,
+    edit('Pod', 'etcd-2', { spec: { volumes: [{ name: 'data', emptyDir: {} }] } }),
+  ],
   ['StatefulSet deleted', 'QuorumAtRisk', deleteSet],
   ['StatefulSet deleted with idle PVCs', 'Unverifiable', deleteSet, noPods, set({ replicas: 0 }), claimsOfSet],
 ])('no fault makes a review unsafe: %s', async (...scene) => {

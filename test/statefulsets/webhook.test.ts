@@ -616,17 +616,54 @@ describe('updateStrategy: Recreate', () => {
   );
 });
 
-describe('an etcd on emptyDirs', () => {
-  const LOST = 'All data of etcd cluster default/etcd is lost with its pods: it is on an emptyDir.';
+const onEmptyDir = (pod: string) => ({ ...claimingSpec(pod), volumes: [{ name: 'data', emptyDir: {} }] });
+
+describe('a scale-down to 0 with shutdown: Allow', () => {
   beforeEach(() => {
-    const volumes = [{ name: 'data', emptyDir: {} }];
-    for (const pod of PODS) putPod(pod, 'old', { spec: { ...claimingSpec(pod), volumes } });
+    api.put(buildPolicy({ shutdown: 'Allow' }));
+    putPod('etcd-0', 'old', { spec: configFileSpec('etcd-0') });
+  });
+
+  test('is allowed while the location of the data is unknown', async () => {
+    expect(await answerTo(scaleRequest(0))).toEqual(['allowed', expect.stringMatching(/etcd stops\.$/)]);
   });
 
   test.each([
-    ['scaled to 0', scaleRequest(0)],
-    ['deleted', deleteRequest()],
-  ])('gets a warning that all of its data is lost when it is %s', async (_, request) => {
+    ['on an emptyDir', () => putPod('etcd-1', 'old', { spec: onEmptyDir('etcd-1') })],
+    ['on PVC data-etcd-1, which is being deleted', () => api.put(claimObject('data-etcd-1', { terminating: true }))],
+  ])('is denied if the data of one pod is %s', async (where, arrange) => {
+    arrange();
+    expect(await answerTo(scaleRequest(0))).toEqual(['QuorumAtRisk']);
+    expect(denial).toContain(`\nThe data of etcd-1 is lost with its pod: it is ${where}.\n`);
+  });
+
+  test('is denied if the retention policy deletes the PVCs, also without deletion protection', async () => {
+    const persistentVolumeClaimRetentionPolicy = { whenScaled: 'Delete' };
+    api.put(buildSet({ volumeClaimTemplates: [{ metadata: { name: 'data' } }], persistentVolumeClaimRetentionPolicy }));
+    const policy = { shutdown: 'Allow', deletionProtection: false };
+    api.put(buildPolicy(policy));
+    expect(await answerTo(scaleRequest(0))).toEqual(['QuorumAtRisk']);
+    expect(denial).toMatch(/The PVCs of its pods would be deleted with them.*"suspend":true/s);
+    api.put(guardObject({ spec: { policy, suspend: true } }));
+    expect(await answerTo(scaleRequest(0))).toContain('allowed');
+  });
+});
+
+function stopAllOnEmptyDirs(status: Readonly<Record<string, unknown>>): void {
+  for (const pod of PODS) {
+    etcd.stop(pod);
+    putPod(pod, 'old', { spec: onEmptyDir(pod), status });
+  }
+}
+
+describe('an etcd on emptyDirs', () => {
+  const LOST = 'All data of etcd cluster default/etcd is lost with its pods: it is on an emptyDir.';
+  beforeEach(() => {
+    for (const pod of PODS) putPod(pod, 'old', { spec: onEmptyDir(pod) });
+  });
+
+  test('gets a warning that all of its data is lost when it is deleted', async () => {
+    const request = deleteRequest();
     expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
     expect(denial).toContain('\nAll of its data would be lost: it is on an emptyDir.\n');
     api.put(buildPolicy({ shutdown: 'Allow' }));
@@ -635,12 +672,44 @@ describe('an etcd on emptyDirs', () => {
     expect(await answerTo(request)).toContain(LOST);
   });
 
-  test('is not recreated, even with shutdown: Allow, unless its EtcdGuard is suspended', async () => {
-    api.put(buildPolicy({ shutdown: 'Allow' }));
-    expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
-    expect(denial).toContain('\nAll of its data would be lost: it is on an emptyDir.\n');
+  test.each([
+    ['recreated', NEW_TEMPLATE],
+    ['scaled to 0', scaleRequest(0)],
+  ])('is not %s, even with shutdown: Allow, unless its EtcdGuard is suspended', async (_, request) => {
+    for (const shutdown of ['Deny', 'Allow']) {
+      api.put(buildPolicy({ shutdown }));
+      expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
+      expect(denial).toContain('\nAll of its data would be lost: it is on an emptyDir.\n');
+    }
     api.put(guardObject({ spec: { suspend: true } }));
-    expect(await answerTo(NEW_TEMPLATE)).toContain(LOST);
+    expect(await answerTo(request)).toContain(LOST);
+  });
+
+  test.each([{ quorum: 'Warn' }, { exempt: ['jane'] }])('is scaled to 0 with a warning under %j', async (policy) => {
+    api.put(buildPolicy({ shutdown: 'Allow', ...policy }));
+    expect(await answerTo(scaleRequest(0))).toEqual(['allowed', expect.stringMatching(/^Scaling /), LOST]);
+  });
+
+  test('is not scaled to 0 while all members crash, unless it has never had a quorum', async () => {
+    const spec = { policy: { shutdown: 'Allow' } };
+    stopAllOnEmptyDirs({ containerStatuses: WAITS });
+    api.put(guardObject({ spec, status: { voters: 3 } }));
+    expect(await answerTo(scaleRequest(0))).toEqual(['Unverifiable']);
+    expect(denial).toMatch(/\nAll of its data would be lost: .*"suspend":true/s);
+    api.put(guardObject({ spec }));
+    expect(await answerTo(scaleRequest(0))).toEqual(['allowed']);
+  });
+
+  test.each([
+    ['have been evicted by their kubelets', { phase: 'Failed' }],
+    [
+      'have never started',
+      { phase: 'Pending', containerStatuses: [{ name: 'etcd', state: { waiting: { reason: 'ErrImagePull' } } }] },
+    ],
+  ])('is scaled to 0 if its pods %s, and so have no data', async (_, status) => {
+    stopAllOnEmptyDirs(status);
+    api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } }, status: { voters: 3 } }));
+    expect(await answerTo(scaleRequest(0))).toContain('allowed');
   });
 
   test('gets no warning of data loss while one pod stays', async () => {
@@ -669,6 +738,14 @@ describe('with deletion protection', () => {
     api.put(guardObject({ spec: { policy, ...spec }, status }));
     expect(await answerTo(scaleRequest(to))).toEqual(['DeletionProtected']);
     expect(denial).toMatch(/"whenScaled":"Retain".*"deletionProtection":false/s);
+  });
+
+  test('allows a scale-down to 0 while it keeps the PVCs of a deleted owner', async () => {
+    api.put(buildSet({}));
+    api.put(claimObject('data-etcd-1', { owner: { kind: 'StatefulSet', name: 'etcd', uid: 'earlier' } }));
+    expect(await answerTo(scaleRequest(0))).toContain('allowed');
+    api.put(guardObject({ spec: { policy: { ...policy, deletionProtection: false } }, status }));
+    expect(await answerTo(scaleRequest(0))).toEqual(['QuorumAtRisk']);
   });
 
   test('refuses a scale-down while etcd is down', async () => {

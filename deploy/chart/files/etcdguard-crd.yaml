@@ -469,8 +469,9 @@ spec:
                         What happens when a StatefulSet of this cluster is deleted, scaled to 0, or updated
                         with the strategy Recreate. Deny, the default, denies changes that would break the
                         quorum. Allow allows the change and the deletion of all of the StatefulSet's pods,
-                        without a check and with a warning. With Allow, the operator of the custom resource
-                        that owns a pod or a PVC also gets a warning instead of a denial.
+                        without a check and with a warning, except a scale-down to 0 that is known to lose
+                        data, and a Recreate update that may. With Allow, the operator of the custom
+                        resource that owns a pod or a PVC also gets a warning instead of a denial.
                       enum: [Deny, Allow]
                     deletionProtection:
                       type: boolean
