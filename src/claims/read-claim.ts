@@ -1,4 +1,4 @@
-import { API_TIMEOUT_MS, type KubernetesObject } from '../kubernetes/api/api.ts';
+import { API_TIMEOUT_MS, type ApiReader, type KubernetesObject } from '../kubernetes/api/api.ts';
 import { podsIn } from '../kubernetes/api/resources.ts';
 import { keepGuardsWithPrecedence } from '../kubernetes/guards/auto-made.ts';
 import {
@@ -52,6 +52,8 @@ const DEFAULT_SPEC = guardSpec.parse({ selector: { matchLabels: { app: 'etcd' } 
 interface ReadContext {
   readonly request: ClaimRequest;
   readonly reader: ClusterReader;
+  /** Makes the reads that find out whether the claim is etcd's. */
+  readonly lookupApi: ApiReader;
   /** The EtcdGuards of the claim's namespace. */
   readonly guardObjects: readonly KubernetesObject[];
   /** The one of them whose deletion protection keeps the claim, if any does. */
@@ -65,17 +67,17 @@ interface ReadContext {
  */
 export async function readClaim(
   request: ClaimRequest,
-  reader: ClusterReader,
+  { reader, lookupApi }: Pick<ReadContext, 'reader' | 'lookupApi'>,
   timeoutMs: number,
 ): Promise<ClaimSnapshot> {
   const { namespace, claimUid } = request;
   const remainingMs = createTimeBudget(timeoutMs, API_TIMEOUT_MS);
-  const allGuardObjects = await reader.api.list(guardsIn(namespace), {}, remainingMs());
+  const allGuardObjects = await lookupApi.list(guardsIn(namespace), {}, remainingMs());
   const guardObjects = allGuardObjects.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   if (guardObjects.length === 0) return NOT_GUARDED;
-  if (await isNamespaceTerminating(reader.api, namespace, remainingMs())) return NOT_GUARDED;
+  if (await isNamespaceTerminating(lookupApi, namespace, remainingMs())) return NOT_GUARDED;
   const protector = guardObjects.find((guard) => listProtectedClaims(guard).some(({ uid }) => uid === claimUid));
-  const context = { request, reader, guardObjects, protector, remainingMs };
+  const context = { request, reader, lookupApi, guardObjects, protector, remainingMs };
   const snapshot = await readByPods(context);
   if (protector === undefined) return snapshot ?? readUnusedClaim(context);
   // A protected claim stays protected even if the pod that mounts it is not known to keep guarded data on it.
@@ -86,15 +88,15 @@ export async function readClaim(
 
 /** Returns null if no guarded pod mounts the claim, and no pod is about to. */
 async function readByPods(context: ReadContext): Promise<ClaimSnapshot | null> {
-  const { request, reader, guardObjects, remainingMs } = context;
+  const { request, lookupApi, guardObjects, remainingMs } = context;
   const { namespace, name } = request;
   const selectors = guardObjects.map(parseSelector);
   // Other pods that mount the claim, such as those of backup Jobs, say nothing about whose data is on it.
   const isGuarded = (pod: LivePod): boolean => !isJobPod(pod) && findSelectingGuards(guardObjects, pod).length > 0;
-  const pods = await listMountingPods(request, { selectors, isGuarded }, reader.api, remainingMs);
+  const pods = await listMountingPods(request, { selectors, isGuarded }, lookupApi, remainingMs);
   if (pods.length > 0) return readUsedClaim(pods, context);
   // A claim still counts as in use while its StatefulSet is replacing the pod.
-  const nextPod = await readPodFromTemplate(namespace, name, reader.api, remainingMs);
+  const nextPod = await readPodFromTemplate(namespace, name, lookupApi, remainingMs);
   return nextPod === null ? null : readUsedClaim([nextPod], context);
 }
 

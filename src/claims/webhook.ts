@@ -17,6 +17,7 @@ import {
 import { ReviewLoop, type ReviewKind } from '../webhook/admission/review-loop.ts';
 import type { Obstacle } from '../decision/situation.ts';
 import { isLabelledAsEtcd } from '../pods/signs.ts';
+import type { ApiReader } from '../kubernetes/api/api.ts';
 import { wrapApiError } from '../kubernetes/guards/kubernetes-source.ts';
 import type { AddOnContext } from '../serve/add-on.ts';
 import {
@@ -31,6 +32,7 @@ import { metricDescriptions } from './metrics.ts';
 import { parseClaimRequest, type ClaimRequest } from './claim-request.ts';
 import { readClaim, type ClaimSnapshot } from './read-claim.ts';
 import { decideClaim, type ClaimSituation } from './table.ts';
+import { UnrecordedReviews } from './unrecorded-reviews.ts';
 import { formatVerdict } from './messages.ts';
 import { logIfUnexpected, type Logger } from '../telemetry/logger.ts';
 import { ExpectedError, getSafeMessage } from '../text/error.ts';
@@ -65,12 +67,15 @@ export function serveKubernetes(context: ClaimContext) {
     logVerdict: (fields) => context.log.info(fields, 'decided on a claim'),
     logFailure: (fields) => context.log.error(fields, 'could not judge a claim'),
   };
+  const unrecordedReviews = new UnrecordedReviews(context.reader.api, context.flowControl);
   const handle = createReviewHandler<ClaimRequest>({
     parse: parseClaimRequest,
     async evaluate({ reviewId, request, timing }) {
       // A claim that is already being deleted or has no volume has no data left to protect, so its pods are not read.
       if (request.terminating || request.hasNoVolume) return allowed(reviewId);
-      const verdict = await scheduleReview(request, timing, context);
+      const verdict = await (isListedInGuardStatus(request, context)
+        ? scheduleReview(request, timing, context)
+        : unrecordedReviews.run((sharedApi) => runReview(request, timing, context, sharedApi)));
       if (verdict === null) return allowed(reviewId);
       return reportVerdict(reviewId, toObjectRequest(request), verdict, reporter);
     },
@@ -82,8 +87,10 @@ export function serveKubernetes(context: ClaimContext) {
       const denial = `PersistentVolumeClaim ${request.name} may hold data of etcd. ${message ?? INTERNAL_ERROR_MESSAGE}`;
       const warning = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${describeFailedReview(error)}`;
       // Deny only if the claim appears to be etcd's: a failure of etcd-guard must not block other workloads' claims.
-      const isListedInGuardStatus = context.isRecordedVolume(request.namespace, request.claimUid ?? '', () => true);
-      const isDenied = isListedInGuardStatus || isLabelledAsEtcd(request.labels) || ETCD_CLAIM_NAME.test(request.name);
+      const isDenied =
+        isListedInGuardStatus(request, context) ||
+        isLabelledAsEtcd(request.labels) ||
+        ETCD_CLAIM_NAME.test(request.name);
       reportFailure(toObjectRequest(request), error, reporter, isDenied ? denial : undefined);
       return isDenied
         ? denied(reviewId, { operation: 'delete', message: toSingleLine(denial), reason: 'InternalError' })
@@ -92,6 +99,10 @@ export function serveKubernetes(context: ClaimContext) {
     onMalformed: (error) => reporter.logFailure({ err: new ExpectedError(error) }),
   });
   return { path: PATHS.claims, handle, usesFlowControl: true } as const;
+}
+
+function isListedInGuardStatus({ namespace, claimUid }: ClaimRequest, context: ClaimContext): boolean {
+  return context.isRecordedVolume(namespace, claimUid ?? '', () => true);
 }
 
 function scheduleReview(request: ClaimRequest, timing: ReviewTiming, context: ClaimContext) {
@@ -105,10 +116,15 @@ function scheduleReview(request: ClaimRequest, timing: ReviewTiming, context: Cl
     : flowControl.runAtOnce(() => runReview(request, timing, context));
 }
 
-async function runReview(request: ClaimRequest, timing: ReviewTiming, context: ClaimContext) {
+async function runReview(
+  request: ClaimRequest,
+  timing: ReviewTiming,
+  context: ClaimContext,
+  lookupApi: ApiReader = context.reader.api,
+) {
   const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () => performance.now());
   try {
-    const verdict = await new ReviewLoop(buildClaimReview(request, context, deadline), deadline).run();
+    const verdict = await new ReviewLoop(buildClaimReview(request, context, lookupApi, deadline), deadline).run();
     if (verdict !== null && isLate(timing, deadline) && mayBeCausedByQueue(verdict)) throw new BusyError();
     return verdict;
   } catch (error) {
@@ -120,6 +136,7 @@ async function runReview(request: ClaimRequest, timing: ReviewTiming, context: C
 function buildClaimReview(
   request: ClaimRequest,
   { reader, checkOperator, log, mode }: Pick<AddOnContext, 'reader' | 'checkOperator' | 'log' | 'mode'>,
+  lookupApi: ApiReader,
   deadline: Deadline,
 ): ReviewKind<ClaimSnapshot, ClaimSituation, ObjectVerdict | null> {
   const operatorLookup = new OperatorLookup(checkOperator, deadline, decideClaim);
@@ -128,7 +145,7 @@ function buildClaimReview(
     // A member that timed out earlier may be back, and its data must not be deleted based on outdated answers.
     queriesAllMembersAfterReread: true,
     read() {
-      const pendingRead = wrapApiError(readClaim(request, reader, deadline.remainingMs()));
+      const pendingRead = wrapApiError(readClaim(request, { reader, lookupApi }, deadline.remainingMs()));
       return withDeadline(deadline, pendingRead, 'its pods were not read');
     },
     buildSituation: ({ facts }, evidence) => ({

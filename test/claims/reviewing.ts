@@ -8,6 +8,11 @@ const metrics = shareMetrics(metricDescriptions);
 
 /** Returns the outcome of a request to delete a PVC. */
 export function reviewClaim(reader: ClusterReader, request: Json, timeoutMs?: number): Promise<string> {
+  return createClaimReviewer(reader)(request, timeoutMs);
+}
+
+/** Returns a function like `reviewClaim` whose requests all reach the same replica. */
+export function createClaimReviewer(reader: ClusterReader) {
   const { handle } = serveKubernetes({
     ...CONTEXT,
     reader,
@@ -15,5 +20,6 @@ export function reviewClaim(reader: ClusterReader, request: Json, timeoutMs?: nu
     isRecordedVolume: () => false,
     checkOperator: () => Promise.reject(new Error('no custom resource owns these claims')),
   });
-  return review(handle, 'persistentvolumeclaims', request, timeoutMs);
+  return (request: Json, timeoutMs?: number): Promise<string> =>
+    review(handle, 'persistentvolumeclaims', request, timeoutMs);
 }
