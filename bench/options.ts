@@ -39,6 +39,8 @@ export interface Lengths {
   readonly overloadPairs: number;
   /** `overload`: the pairs of evictions with a distant API server. */
   readonly distantPairs: number;
+  /** `overload/pvcs`: the pairs of each burst. */
+  readonly claimBurstPairs: number;
   readonly hangs: number;
 }
 
@@ -85,6 +87,7 @@ const FULL: Lengths = {
   ],
   overloadPairs: 5,
   distantPairs: 2,
+  claimBurstPairs: 3,
   hangs: 2,
 };
 
@@ -115,6 +118,7 @@ const QUICK: Lengths = {
   deletionFleets: [{ clusters: 40, pairs: 1, claimRuns: 1 }],
   overloadPairs: 1,
   distantPairs: 1,
+  claimBurstPairs: 1,
   hangs: 1,
 };
 
@@ -173,8 +177,8 @@ const FLAGS: Readonly<Record<string, (draft: Draft, rest: string[]) => boolean>>
   },
   '--only'(draft, rest) {
     const wanted = rest.shift()?.split(',') ?? [];
-    draft.parts = PART_NAMES.filter((name) => wanted.includes(name));
-    return wanted.length > 0 && draft.parts.length === wanted.length;
+    draft.parts = PART_NAMES.filter((name) => wanted.some((part) => name === part || name.startsWith(`${part}/`)));
+    return wanted.length > 0 && wanted.every((part) => Object.hasOwn(PARTS, part));
   },
   '--placement'(draft, rest) {
     const placement = PLACEMENTS.find((one) => one === rest[0]);

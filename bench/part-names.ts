@@ -1,4 +1,4 @@
-/** The parts of the bench, in the order in which they run, and what each measures. */
+/** The parts of the bench, in the order in which they run, and what each measures. `A/B` is a section of part A. */
 export const PARTS = {
   clients: "what etcd's clients go through with no protection, a PDB, or etcd-guard",
   startup: 'how soon it is ready',
@@ -6,6 +6,7 @@ export const PARTS = {
   load: 'rate and latency at 1, 32 and 256 connections',
   apiserver: "deletions, evictions and a node's drain in the default installation",
   overload: 'evictions and deletions in up to 300 etcd clusters at once, at a replica that is short of CPU',
+  'overload/pvcs': "only that part's deletions of hundreds of other workloads' PVCs",
   hang: 'reviews while one of five members hangs',
   crowd: 'reviews of hundreds of etcd clusters at once',
   growth: '1 and 1,000 EtcdGuards in one process, from a file',

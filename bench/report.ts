@@ -1,4 +1,6 @@
 import { loadavg } from 'node:os';
+import packageJson from '../package.json' with { type: 'json' };
+import { LATEST_VERSION } from '../test/harness/programs/releases.ts';
 import { formatMarkdown } from './docs/pages.ts';
 import type { Figures, Results } from './docs/results.ts';
 import { deletionReview } from './reviews.ts';
@@ -76,7 +78,8 @@ export function collectResults({ options, machine, results }: Measured): Results
     .flatMap(({ what, figure, target, met }) => (met === null ? [] : [{ what, figure, target, met }]));
   const figures: Figures = {};
   for (const part of parts) Object.assign(figures, part.figures);
-  return { isQuick: options.quick, parts: [...results.keys()], machine, targets, figures };
+  const versions = { current: packageJson.version, released: LATEST_VERSION };
+  return { isQuick: options.quick, parts: [...results.keys()], machine, versions, targets, figures };
 }
 
 /** Formats all results as JSON. */

@@ -40,13 +40,13 @@ export async function forEachNumber(
 export async function createEtcd(
   admin: KubeClient,
   etcd: EtcdCluster,
-  { namespace, name }: { readonly namespace: string; readonly name: string },
+  { namespace, name, app = 'etcd' }: { readonly namespace: string; readonly name: string; readonly app?: string },
 ): Promise<void> {
   const core = `/api/v1/namespaces/${namespace}`;
   const { members } = etcd;
   for (const [role, stringData] of Object.entries(await readSecretData(etcd)))
     await admin.create(`${core}/secrets`, { metadata: { name: `${name}-${role}` }, stringData });
-  const labels = buildLabels('etcd', name);
+  const labels = buildLabels(app, name);
   const spec = buildEtcdPodSpec(name, etcd);
   const { metadata } = await admin.create(`/apis/apps/v1/namespaces/${namespace}/statefulsets`, {
     metadata: { name, labels },
@@ -124,7 +124,7 @@ function buildLabels(app: string, instance: string): Readonly<Record<string, str
 }
 
 /** Creates a claim, and returns the volume by which a pod uses it. */
-async function createClaim(
+export async function createClaim(
   admin: KubeClient,
   metadata: { readonly namespace: string; readonly name: string; readonly labels: unknown },
 ) {

@@ -50,7 +50,7 @@ export class Installation {
   }
 
   /** Starts an installation with these chart values and no replica, and stops it after the work. */
-  static async use<T>(values: readonly string[], work: (one: Installation) => Promise<T>): Promise<T> {
+  static async use<T>(values: readonly string[], work: (one: Installation) => Promise<T>, chart?: string): Promise<T> {
     const stops: (() => Promise<unknown>)[] = [];
     try {
       const network = await startServiceNetwork();
@@ -61,7 +61,7 @@ export class Installation {
       stops.push(() => etcd.stop());
       const installation = new Installation({ api, etcd, network });
       stops.push(() => installation.#stopReplicas());
-      await installChart(api, values);
+      await installChart(api, values, chart);
       return await work(installation);
     } finally {
       for (const stop of stops.toReversed()) await stop();

@@ -1,5 +1,6 @@
+import { VERSIONS } from '../versions.ts';
 import { formatDecimal, formatRatio, formatTable } from './markdown.ts';
-import type { Figures } from './results.ts';
+import type { Figures, Results } from './results.ts';
 
 type All = { readonly [Name in keyof Figures]-?: NonNullable<Figures[Name]> };
 
@@ -91,9 +92,23 @@ export function formatCpuAtRest(fleets: All['overload']): string {
   );
 }
 
-export function formatOverloadComparison(bursts: All['overloadComparison']): string {
+export function formatBursts(bursts: All['overloadComparison']): string {
   return formatTable(
-    ['Burst', 'CPU limit', 'Runs', 'Timeouts', 'Timeouts, baseline', 'Time', 'Time, baseline', 'Ratio'],
+    ['Burst', 'CPU limit', 'Runs', 'Timeouts', 'Time'],
+    bursts.map(({ title, millicores, runs, current }) => [
+      title,
+      `${millicores}m`,
+      formatDecimal(runs),
+      formatDecimal(current.timeouts),
+      formatSeconds(current.seconds * 1_000),
+    ]),
+  );
+}
+
+export function formatOverloadComparison(bursts: All['overloadComparison'], versions: Results['versions']): string {
+  const listColumns = (title: string) => VERSIONS.map((version) => `${title}, ${versions[version]}`);
+  return formatTable(
+    ['Burst', 'CPU limit', 'Runs', ...listColumns('Timeouts'), ...listColumns('Time'), 'Ratio'],
     bursts.map(({ title, millicores, runs, current, released }) => [
       title,
       `${millicores}m`,
@@ -101,6 +116,32 @@ export function formatOverloadComparison(bursts: All['overloadComparison']): str
       ...[current, released].map(({ seconds }) => formatSeconds(seconds * 1_000)),
       formatRatio(current.seconds, released.seconds, 1),
     ]),
+  );
+}
+
+export function formatClaimComparison(bursts: All['claimBursts'], versions: Results['versions']): string {
+  return formatTable(
+    [
+      'Burst',
+      'Version',
+      'Runs',
+      'Protected PVCs deleted',
+      'Passed unreviewed',
+      'Other PVCs not deleted',
+      'Timeouts',
+      'Time',
+    ],
+    bursts.flatMap((burst) =>
+      VERSIONS.map((version) => {
+        const { protectedDeleted, unreviewed, othersLeft, timeouts, seconds } = burst[version];
+        return [
+          version === 'current' ? burst.title : '',
+          versions[version],
+          ...[burst.runs, protectedDeleted, unreviewed, othersLeft, timeouts].map((count) => formatDecimal(count)),
+          formatSeconds(seconds * 1_000),
+        ];
+      }),
+    ),
   );
 }
 

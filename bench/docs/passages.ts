@@ -19,7 +19,7 @@ export function buildPassages(results: Results): ReadonlyMap<string, string> {
     const failed = `There are no figures here, because the \`${part}\` part of the benchmark failed.`;
     passages.set(marker, figures === undefined ? failed : format(figures));
   };
-  const { figures } = results;
+  const { figures, versions } = results;
   add('comparison', 'clients', figures.clients, ({ runs }) => formatHeadlines(runs));
   add('comparison-runs', 'clients', figures.clients, (clients) => describeHeadlines(clients, results));
   add('clients-runs', 'clients', figures.clients, describeCounts);
@@ -32,7 +32,14 @@ export function buildPassages(results: Results): ReadonlyMap<string, string> {
   add('overload', 'overload', figures.overload, costs.formatOverload);
   add('cpu-at-rest', 'overload', figures.overload, costs.formatCpuAtRest);
   add('deletions', 'overload', figures.deletions, costs.formatDeletions);
-  add('overload-comparison', 'overload', figures.overloadComparison, costs.formatOverloadComparison);
+  add('bursts', 'overload', figures.overloadComparison, costs.formatBursts);
+  add('overload-comparison', 'overload', figures.overloadComparison, (bursts) =>
+    costs.formatOverloadComparison(bursts, versions),
+  );
+  add('pvc-bursts', 'overload/pvcs', figures.claimBursts, costs.formatBursts);
+  add('pvc-comparison', 'overload/pvcs', figures.claimBursts, (bursts) =>
+    costs.formatClaimComparison(bursts, versions),
+  );
   add('reviews', 'one', figures.reviewMs, costs.formatReviews);
   add('throughput', 'load', figures.throughput, costs.formatThroughput);
   add('hang', 'hang', figures.hangMs, costs.formatHang);

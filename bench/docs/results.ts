@@ -23,6 +23,7 @@ const run = z.object({
 const evictionCost = buildFigures('calls', 'processorMs');
 const burst = buildFigures('seconds', 'processorMs', 'failed');
 const comparedRuns = buildFigures('timeouts', 'seconds');
+const claimBurstRuns = buildFigures('protectedDeleted', 'unreviewed', 'othersLeft', 'timeouts', 'seconds');
 const growth = z.array(buildFigures('guards', 'idlePercent', 'idleMiB', 'afterLoadMiB'));
 
 const figuresSchema = z
@@ -59,6 +60,15 @@ const figuresSchema = z
     overloadComparison: z.array(
       z.object({ title: z.string(), millicores: figure, runs: figure, current: comparedRuns, released: comparedRuns }),
     ),
+    claimBursts: z.array(
+      z.object({
+        title: z.string(),
+        millicores: figure,
+        runs: figure,
+        current: claimBurstRuns,
+        released: claimBurstRuns,
+      }),
+    ),
     hangMs: buildFigures('leader', 'follower', 'crowded', 'transfer'),
     crowd: buildFigures('clusters', 'ms', 'denied'),
     growthFromFile: growth,
@@ -83,6 +93,8 @@ export const resultsSchema = z.object({
   /** The parts that ran, including those that failed. */
   parts: z.array(z.enum(PART_NAMES)),
   machine: z.object({ cpus: z.int(), model: z.string(), nodeVersion: z.string(), etcdVersion: z.string() }),
+  /** The versions that were measured. They are saved, because a later release must not relabel these figures. */
+  versions: z.object({ current: z.string(), released: z.string() }),
   targets: z.array(z.object({ what: z.string(), figure, target: z.string(), met: z.boolean() })),
   figures: figuresSchema,
 });

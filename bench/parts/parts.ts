@@ -1,4 +1,5 @@
 import type { Bench } from '../bench.ts';
+import { measureClaimBursts } from '../overload/claim-bursts.ts';
 import type { PartName } from '../part-names.ts';
 import type { PartResult } from '../result.ts';
 import { measureApiserver } from './apiserver.ts';
@@ -21,6 +22,7 @@ export const MEASURES: Readonly<Record<PartName, (bench: Bench) => Promise<PartR
   load,
   apiserver: measureApiserver,
   overload: measureOverload,
+  'overload/pvcs': measureClaimBursts,
   hang: measureHang,
   crowd: measureCrowd,
   growth: measureGrowth,

@@ -3,6 +3,8 @@ import { LOST_NODE } from '../../bench/clients/faults.ts';
 import { PAGES, updatePage } from '../../bench/docs/pages.ts';
 import { buildPassages } from '../../bench/docs/passages.ts';
 import { resultsSchema, type Results } from '../../bench/docs/results.ts';
+import { parseOptions } from '../../bench/options.ts';
+import { reportClaimBursts } from '../../bench/overload/claim-burst-report.ts';
 import { reportComparison } from '../../bench/overload/comparison.ts';
 import { PART_NAMES } from '../../bench/part-names.ts';
 import { readPage } from '../harness/docs/pages.ts';
@@ -20,6 +22,7 @@ const EMPTY: Results = {
   isQuick: false,
   parts: [...PART_NAMES],
   machine: { cpus: 2, model: 'Test CPU', nodeVersion: '24.0.0', etcdVersion: '3.4.23' },
+  versions: { current: '2.0.0', released: '1.0.0' },
   targets: [],
   figures: {},
 };
@@ -82,7 +85,43 @@ test('the comparison of bursts sums the timeouts of each version, and compares t
   const { rows, figures } = reportComparison([{ title: 'A burst', millicores: 50, pairs, hasTarget: true }]);
   const saved = resultsSchema.parse(JSON.parse(JSON.stringify({ ...EMPTY, figures })));
   expect(readPassage('overload-comparison', saved)).toContain('| A burst | 50m | 3 | 1 | 7 | 12.0 s | 10.0 s | 1.2 |');
+  expect(readPassage('overload-comparison', saved)).toContain('| Timeouts, 2.0.0 | Timeouts, 1.0.0 |');
+  expect(readPassage('bursts', saved)).toContain('| A burst | 50m | 3 | 1 | 12.0 s |');
   expect(rows.map(({ met }) => met)).toEqual([false, null]);
+});
+
+test('a burst of PVC deletions misses a target if one run of this checkout does', () => {
+  const run = {
+    title: 'A burst',
+    protectedDeleted: 0,
+    unreviewed: 0,
+    othersLeft: 0,
+    timeouts: 0,
+    retries: 0,
+    seconds: 5,
+  };
+  const runs = [
+    { ...run, version: 'current' },
+    { ...run, version: 'current', othersLeft: 4 },
+    { ...run, version: 'released', protectedDeleted: 2, unreviewed: 7, timeouts: 9 },
+    { ...run, version: 'released', protectedDeleted: 1 },
+  ] as const;
+  const { rows, figures } = reportClaimBursts(runs, 250);
+  const saved = resultsSchema.parse(JSON.parse(JSON.stringify({ ...EMPTY, figures })));
+  expect(readPassage('pvc-comparison', saved)?.split('\n').slice(2)).toEqual([
+    '| A burst | 2.0.0 | 2 | 0 | 0 | 4 | 0 | 5.0 s |',
+    '| | 1.0.0 | 2 | 3 | 7 | 0 | 9 | 5.0 s |',
+  ]);
+  expect(rows.map(({ met }) => met)).toEqual([true, true, false]);
+});
+
+test.each([
+  ['overload', ['overload', 'overload/pvcs']],
+  ['overload/pvcs', ['overload/pvcs']],
+  ['growth', ['growth']],
+  ['one,pvcs', undefined],
+])('--only %s selects the parts %j', (only, parts) => {
+  expect(parseOptions(['--only', only])?.parts).toEqual(parts);
 });
 
 test('the docs list the targets that were missed, also from a saved run with a figure that is not a number', () => {
