@@ -52,7 +52,10 @@ export function findNewMemberAdvice(
   return [`${text}: ${snapshot}run this command ${ON_OWN_MACHINE}`, formatReplaceCommand(pod, guard.namespace)];
 }
 
-/** etcd adds no member while a voter is down. A voter whose PVC is being deleted still works, so it counts as healthy. */
+/**
+ * True if all other voters are healthy, which `replace` requires. A voter whose PVC is being deleted still works, so it
+ * counts as healthy.
+ */
 function canSpareMember(pod: string, { leader, members }: ClusterView): boolean {
   if (leader.kind !== 'confirmed' || members.some(({ learner }) => learner)) return false;
   const others = members.filter(({ pods }) => !pods.includes(pod));

@@ -12,7 +12,10 @@ import type { ReviewTiming } from './request.ts';
 export const SEATS = 8;
 /** The seats of each queue whose reviews ask etcd. With more, a replica on a slow CPU would finish them too late. */
 export const ETCD_SEATS = 3;
-/** How many reviews can share a seat, if they share all of their work. */
+/**
+ * How many reviews can share a seat, if they share all of their work. 11 is the smallest number with which ETCD_SEATS
+ * hold the benchmark's 32 callers at once, so that they share their rounds.
+ */
 export const REVIEWS_PER_SEAT = 11;
 /** Once the process has been idle for this long during a review, that review is only waiting, and gives up its seat. */
 const MAX_SEAT_IDLE_MS = 25;

@@ -169,6 +169,20 @@ describe('docs/install/audit-mode.md, in sequence', { timeout: MINUTES_MS }, () 
   });
 });
 
+test('the uninstall reports no success while a release is in another namespace', { timeout: MINUTES_MS }, async () => {
+  await checkout.paste('helm install etcd-guard deploy/chart');
+  const uninstall = readBlock('docs/install/uninstall.md:uninstall');
+  const success = readShownOutput('docs/install/uninstall.md:uninstall');
+  const output = await checkout.show(uninstall);
+  expect(output).toContain(readInlineCode('docs/install/uninstall.md', 'release: not found'));
+  expect(output).not.toContain(success);
+
+  const list = readInlineCode('docs/install/uninstall.md', 'helm list');
+  expect(await checkout.paste(list)).toMatch(/^etcd-guard\s+default\s/m);
+  expect(await checkout.show(uninstall.replace('-n etcd-guard', '-n default'))).toContain(success);
+  expect(await checkout.paste(list)).not.toContain('etcd-guard');
+});
+
 describe('other ways to install the chart', { timeout: MINUTES_MS }, () => {
   afterEach(() => checkout.paste(readBlock('docs/install/uninstall.md:uninstall')), MINUTES_MS);
 

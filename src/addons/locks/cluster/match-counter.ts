@@ -12,7 +12,7 @@ export interface MatchCount {
   readonly matched: number;
   /** Resources that the API server does not serve, some with a hint: `statefulsets (is statefulsets.apps meant?)`. */
   readonly unknownResources: readonly string[];
-  /** Resources that could not be counted, each with the reason, for example `secrets (no right to list them)`. */
+  /** Resources that could not be counted, each with the reason, for example `secrets (no permission to list them)`. */
   readonly uncountedResources: readonly string[];
 }
 
