@@ -24,15 +24,8 @@ export class ReplaceKubectl extends Kubectl implements Kubernetes {
     super({ ...options, fieldManager: FIELD_MANAGER });
   }
 
-  async findStatefulSet(): Promise<StatefulSet | null> {
-    const args = ['statefulset', this.statefulSet, '--ignore-not-found'];
-    try {
-      return await this.get(...args, '--show-managed-fields');
-    } catch (error) {
-      // Before 1.21, kubectl shows them without this flag.
-      if (error instanceof ProcessError && error.message.includes('unknown flag')) return this.get(...args);
-      throw error;
-    }
+  findStatefulSet(): Promise<StatefulSet | null> {
+    return this.get('statefulset', this.statefulSet, '--ignore-not-found', '--show-managed-fields');
   }
 
   async listGuards(): Promise<readonly KubernetesObject[]> {
