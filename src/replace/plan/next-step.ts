@@ -151,7 +151,10 @@ function transferLeadership(others: readonly MemberView[], { pods, guard }: Obse
   return { kind: 'transfer-leadership', to };
 }
 
-/** Within seconds of the removal, Bitnami's script erases the old volume and adds a member on it. An observation can take longer. */
+/**
+ * With Bitnami's script, returns the deletion that has to follow the member's removal in the same step. Within seconds
+ * of the removal, that script erases the old volume and adds a member on it, and an observation can take longer.
+ */
 function findDeletionAfterRemoval(record: ReplaceRecord, observation: Observation, template: MemberTemplate) {
   const deletion = template.scriptAddsMember ? deleteOld(record, observation, template) : null;
   return deletion?.kind === 'delete' ? { deletion } : {};

@@ -93,7 +93,10 @@ function findObsoleteCause(record: ReplaceRecord, member: MemberView | undefined
   return member === undefined && !listPodNames(statefulSet).includes(podName) ? 'shrunk' : null;
 }
 
-/** A restore by hand with the original token gives the cluster and its members their old IDs. */
+/**
+ * True if the old member's ID is healthy in a new pod on new PVCs, so nothing is left to replace. That follows a restore
+ * by hand with the original token, which gives the cluster and its members their old IDs.
+ */
 function isOldMemberHealthyOnNewClaims({ id, health }: MemberView, record: ReplaceRecord, objects: Objects): boolean {
   const hasNewClaims = record.claims.length > 0 && listOldClaims(record, objects).length === 0;
   return (
@@ -106,7 +109,10 @@ function hasOldVolume(record: ReplaceRecord, observation: Observation): boolean 
   return findPod(observation)?.metadata?.uid === record.podUid && readTemplate(observation).claims.length === 0;
 }
 
-/** With the state `new`, etcd fills an empty volume with the old member's ID, and can then never join from it. */
+/**
+ * True if the pod may have started on its volumes with the state `new`. etcd then fills an empty volume with the old
+ * member's ID, and can never join from it.
+ */
 function mayHaveBootstrapped(objects: Objects, { container, claims }: MemberTemplate): boolean {
   // An unbound PVC has no data. It can belong to the next pod, because the PVCs are read after the pods.
   if (claims.flatMap((name) => findClaim(objects, name) ?? []).some(({ spec }) => !spec?.volumeName)) return false;
@@ -124,7 +130,7 @@ function withCurrentVolume(record: ReplaceRecord, objects: Objects, template: Me
   return { ...rest, podUid: findPod(objects)?.metadata?.uid ?? record.podUid, claims };
 }
 
-/** A PVC may get its volume after it was recorded. The result has to name that volume too. */
+/** Adds to the record the volumes of old PVCs that were bound after they were recorded, so that the result names them. */
 function withBoundVolumes(record: ReplaceRecord, objects: Objects): ReplaceRecord {
   const existing = listOldClaims(record, objects);
   const claims = record.claims.map((old) => {

@@ -26,7 +26,7 @@ export function readSettings(container: Container, pod: Pod, sources: Sources): 
       const inlined = inlineSources(container, pod, sources);
       // A value from a config file stays hidden, because etcd then ignores its flags and variables.
       if (guessEtcdOptions(inlined, parsed).getValue(option) !== guess) return guess;
-      // The guess does not follow a script's own variables.
+      // Read the start script itself, because the guess does not follow a script's own variables.
       const reading = readOption(inlined, parsed, option);
       return reading.kind === 'certain' ? (reading.value ?? guess) : guess;
     },

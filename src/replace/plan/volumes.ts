@@ -41,7 +41,7 @@ export function isStatic(volume: PersistentVolume): boolean {
 /** Returns the volume's path if its provisioner will give that directory to the next PVC of that name, as minikube's does. */
 export function findNamedDirectory(volume: PersistentVolume, claimName: string): string | null {
   const { path = '' } = findDirectory(volume) ?? {};
-  // The name of a provisioned volume contains the UID of its first PVC.
+  // A path with a UID is never given to another PVC. The name of a provisioned volume contains its first PVC's UID.
   const hasUid = [volume.metadata?.name, volume.spec?.claimRef?.uid].some((id) => id && path.includes(id));
   return hasProvisioner(volume) && !isStatic(volume) && path.endsWith(claimName) && !hasUid ? path : null;
 }
@@ -54,7 +54,10 @@ export function sharesStorage(a: PersistentVolume, b: PersistentVolume): boolean
   return isNested && first.server === second.server && (first.server !== null || mayBeOnSameNode(a, b));
 }
 
-/** Drivers name a subdirectory or a share in attributes of their own, so any equal attribute with the PVC's name counts. */
+/**
+ * True if both volumes may use the same storage of one CSI driver. Drivers name a subdirectory or a share in attributes
+ * of their own, so any equal attribute with the PVC's name counts.
+ */
 function hasSameCsiStorage({ spec: a = {} }: PersistentVolume, { spec: b = {} }: PersistentVolume): boolean {
   if (a.csi === undefined || a.csi.driver !== b.csi?.driver) return false;
   const [claimName, { volumeHandle, volumeAttributes: attributes = {} }] = [a.claimRef?.name, b.csi];

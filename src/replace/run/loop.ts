@@ -16,11 +16,11 @@ import { listUserSteps } from './volume-messages.ts';
 const POLL_MS = 1_000;
 /** Shorter waits are normal, and not worth a line. */
 const QUIET_MS = 2_500;
-/** A check can fail for a moment during an election, or while the members apply a change of the member list. */
+/** How long a failed check is retried. It can fail during an election, or while the members apply a new member list. */
 const REFUSAL_PATIENCE_MS = 20_000;
 /**
- * etcd rejects a change of members for 5 s after a reconnect, the policy can keep a PVC for 30 s after its member's
- * removal, and webhook calls can fail for 90 s after a node's loss.
+ * How long a failed call is retried. etcd rejects a change of members for 5 s after a reconnect, the policy can keep a
+ * PVC for 30 s after its member's removal, and webhook calls can fail for 90 s after a node's loss.
  */
 const FAILURE_PATIENCE_MS = 100_000;
 /** The pause before we repeat an edit that a tool has reverted. A pod from the reverted template can spoil the new volume. */
@@ -112,7 +112,7 @@ export class Loop {
   async #retryOrThrow(error: unknown): Promise<void> {
     this.#ports.throwIfInterrupted();
     const isRefusal = error instanceof RefusalError;
-    // While a check fails, the old data may be needed again.
+    // Withdraw the steps for the user while a check fails, because the old data may be needed again.
     if (isRefusal) this.userSteps = [];
     const patienceMs = Math.min(isRefusal ? REFUSAL_PATIENCE_MS : FAILURE_PATIENCE_MS, this.#request.timeoutMs / 2);
     this.#failingSinceMs ??= this.#ports.now();

@@ -31,7 +31,7 @@ export function formatMoveAside(data: OldData): string {
   return `sh -c ${quoteForShell(script.join('; '))}`;
 }
 
-/** The second record of every WAL file has the IDs of its member and its cluster. */
+/** Returns shell lines that refuse any data but the old member's. The second record of every WAL file has both IDs. */
 function checkIds({ member, clusterId, walPath }: OldData): readonly string[] {
   const readHeader = `header=$(od -An -v -tx1 -N64 ${quotePath(walPath)}/*.wal) || refuse "no WAL can be read"`;
   const [memberBytes, clusterBytes] = [`08 ${toVarint(member.id)} 10`, `10 ${toVarint(clusterId)}`];
@@ -40,7 +40,7 @@ function checkIds({ member, clusterId, walPath }: OldData): readonly string[] {
     return [readHeader, `case $(echo $header) in *"${memberBytes}"*) ;; *) ${refuseNew};; esac`];
   const refuseOther = 'refuse "this data is of another cluster ID, as after a restore"';
   return [
-    // The database of any later member lists the new member, at least as a removed one.
+    // Refuse a database that mentions the new member. That of any later member lists it, at least as a removed one.
     `if grep -qs ${member.id} member/snap/db; then ${refuseNew}; fi`,
     readHeader,
     // A damaged WAL matches no pattern, and is the old member's.

@@ -36,7 +36,7 @@ function describeFreeing(volume: OldVolume, observation: Observation, request: R
   const data = canLocateOldData(volume, observation)
     ? 'This run then prints how to move the old data aside'
     : "FIRST MOVE ETCD'S DATA AND WAL OFF THAT DISK, because the new member can't join on them";
-  // Later, the volume could go to any other PVC, with the old data.
+  // Release the volume only while the new PVC is Pending. Later, it could go to any other PVC, with the old data.
   const isPending = `${request.kubectl} get pvc ${quoteForShell(volume.claim.name)} -o 'jsonpath={.status.phase}' | grep -q Pending`;
   const release = formatPatch(volume, { op: 'remove', path: '/spec/claimRef' }, request);
   return `${intro} offer it to the new PVC. ${data}:\n  ${isPending} && ${release}`;

@@ -84,7 +84,10 @@ function mayBeInUse(member: Evidence, part: string): boolean {
   );
 }
 
-/** Files confirm only a sole candidate. Among several, they may be stale, and the next start may choose another. */
+/**
+ * Returns the only candidate if all of the member's files are in it. Files confirm none of several candidates, because
+ * they may be stale, and the next start may choose another.
+ */
 function findUsedLayout(member: Evidence): Layout | undefined {
   if (member.location.kind === 'unknown') return undefined;
   const { layout } = member.location;
@@ -92,7 +95,10 @@ function findUsedLayout(member: Evidence): Layout | undefined {
   return isWalConfirmed && hasFilesIn(member, layout) && !hasFilesOutside(member, layout) ? layout : undefined;
 }
 
-/** A damaged member may have only its database or only its WAL. A separate WAL does not show the data directory. */
+/**
+ * True if the data directory has a database or a WAL, since a damaged member may have only one of them. A separate WAL
+ * does not count, because it does not show the data directory.
+ */
 function hasFilesIn(member: Evidence, { snap }: Layout): boolean {
   return listLiveDirectories(member).some((path) => posix.dirname(path) === posix.dirname(snap));
 }
@@ -101,7 +107,10 @@ function hasFilesOutside(member: Evidence, { snap, wal }: Layout): boolean {
   return listLiveDirectories(member).some((path) => path !== snap && path !== wal && !BACKUP.test(`${path}/`));
 }
 
-/** A member that has lost its data can't confirm a directory, but it runs the same script as those that can. */
+/**
+ * Returns the only candidate that the peers' markers or files confirm. A member that has lost its data can't confirm a
+ * directory, but it runs the same script as its peers.
+ */
 function inferFromPeers(
   member: Evidence,
   all: readonly Evidence[],
@@ -114,7 +123,7 @@ function inferFromPeers(
     confirmed.some((other) => withoutOrdinals(other) === withoutOrdinals(candidate)),
   );
   if (layout === undefined || second !== undefined) return undefined;
-  // Files elsewhere may be the member's real data, but a listing moves nothing.
+  // Reject the layout if there are files elsewhere, which may be the real data. A listing moves nothing, so it is exempt.
   return task === 'list' || !hasFilesOutside(member, layout) ? layout : undefined;
 }
 
@@ -136,7 +145,8 @@ function findMarkedLayout(member: Evidence, id: string | undefined): Layout | un
   if (data === undefined) return undefined;
   if (second !== undefined) refuse({ kind: 'hidden-setting', pod, flag: 'data-dir' });
   const layout = rebuildLayout(member, data, markedWal);
-  // A separate WAL directory has no marker before the swap. If it stayed, etcd would start on its old WAL.
+  // Refuse a separate WAL directory that the layout misses, because etcd would start on its old WAL. Such a directory
+  // has no marker before the swap.
   const missesWal = listLiveDirectories(member).some(
     (path) => walDirs.has(path) && path !== layout.wal && !path.endsWith('/member/wal'),
   );
