@@ -12,7 +12,7 @@ import {
   formatBreakGlassCommand,
 } from '../decision/rules/break-glass.ts';
 import { RESTORE_ADVICE, formatRepairLink } from '../decision/messages/repair-page.ts';
-import { findRejoinAdvice } from '../decision/messages/pod-without-member.ts';
+import { findRemovedMemberAdvice } from '../decision/messages/pod-without-member.ts';
 import { describeRemovedMember, formatStartEmptyStep } from '../decision/messages/removed-member.ts';
 import {
   buildReplaceAdvice,
@@ -338,7 +338,7 @@ function buildVoterAdvice(others: readonly MemberView[], evaluation: ClaimEvalua
   });
   const isStarting = others.filter(({ problem }) => problem?.kind === 'Starting').length === descriptions.length;
   if (descriptions.length > 0) return [[`first ${isStarting ? 'wait for' : 'repair'} ${formatNames(descriptions)}`]];
-  return [findRejoinAdvice(evaluation) ?? buildMoreVotersAdvice(evaluation)];
+  return [findRemovedMemberAdvice(evaluation) ?? buildMoreVotersAdvice(evaluation)];
 }
 
 function buildMoreVotersAdvice({ view, situation }: ClaimEvaluation): Advice {

@@ -1,7 +1,7 @@
 import { describeSeveralClusters, describeVolumesOfAnotherCluster } from '../decision/messages/several-clusters.ts';
 import { hasVotersWithoutPod, MAY_RUN_ELSEWHERE } from '../decision/messages/out-of-reach.ts';
 import { describeMissingPods } from '../decision/messages/missing-pods.ts';
-import { findRejoinAdvice } from '../decision/messages/pod-without-member.ts';
+import { findRemovedMemberAdvice } from '../decision/messages/pod-without-member.ts';
 import { listProxyAdvice } from '../decision/messages/proxy.ts';
 import { findSecretsAdvice } from '../decision/messages/rejected-credentials.ts';
 import type { ReplaceContext } from '../decision/messages/replace-command.ts';
@@ -342,7 +342,7 @@ function buildMemberConditions(
   cluster: ObservedCluster,
   isReplacing: boolean,
 ): Readonly<Record<'Healthy' | 'Resilient', ConditionState>> {
-  const Healthy = buildHealthyCondition(cluster.view, findNextSteps(cluster, isReplacing));
+  const Healthy = buildHealthyCondition(cluster.view, describeStepsForCrashedVoter(cluster, isReplacing));
   const otherCluster = describeVolumesOfAnotherCluster(cluster.view, cluster);
   if (otherCluster === null) return { Healthy, Resilient: buildResilientCondition(cluster, isReplacing) };
   const condition = buildFalseCondition(
@@ -357,7 +357,7 @@ function toReplaceContext({ guard, pods, statefulSets = [], view }: ObservedClus
 }
 
 /** Returns the steps for a crashed voter, except during a replacement, or if the members may not have the real data. */
-export function findNextSteps(cluster: ObservedCluster, isReplacing: boolean): string | null {
+export function describeStepsForCrashedVoter(cluster: ObservedCluster, isReplacing: boolean): string | null {
   if (isReplacing || describeVolumesOfAnotherCluster(cluster.view, cluster) !== null) return null;
   return adviseOnCrashedVoter(toReplaceContext(cluster));
 }
@@ -371,7 +371,7 @@ function buildResilientCondition(cluster: ObservedCluster, isReplacing: boolean)
     return buildTrueCondition('LossTolerated', 'there are enough voters to lose one, and no learner is behind');
   }
   // An unfinished replacement adds the missing voter itself.
-  const rejoin = isReplacing ? null : findRejoinAdvice(toReplaceContext(cluster));
+  const rejoin = isReplacing ? null : findRemovedMemberAdvice(toReplaceContext(cluster));
   const sentences = weaknesses.map(({ sentence, addAdvice }) =>
     addAdvice === undefined || isReplacing || rejoin !== null ? sentence : `${sentence}: ${addAdvice}`,
   );

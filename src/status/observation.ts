@@ -10,7 +10,7 @@ import type { Answer, Guard, Operation, Reason } from '../decision/situation.ts'
 import type { ObjectMeta } from '../kubernetes/api/api.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import type { NamespacedName } from '../kubernetes/guards/names.ts';
-import { findNextSteps, type RoundResult, type ClusterStatus } from './cluster-status.ts';
+import { describeStepsForCrashedVoter, type RoundResult, type ClusterStatus } from './cluster-status.ts';
 import { checkByReadsIfInDoubt } from './check-by-reads.ts';
 import { isSkippedByDrain, isVerifiedAllow, simulateDrain, type ReviewedPod } from './drain.ts';
 import {
@@ -121,7 +121,7 @@ function getRecoveryFacts(
 ): Pick<Observation, 'statefulSets' | 'nextSteps'> {
   if (!hasQuorum(roundResult.view)) return { statefulSets: roundResult.statefulSets };
   const isReplacing = Boolean(leftovers?.conditions.ReplacementFinished);
-  return { nextSteps: findNextSteps({ ...roundResult, guard, pods }, isReplacing) };
+  return { nextSteps: describeStepsForCrashedVoter({ ...roundResult, guard, pods }, isReplacing) };
 }
 
 /** Asks all members once, with the per-member timeout of a review that has `timeoutMs`. */

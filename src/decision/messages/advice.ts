@@ -27,7 +27,7 @@ import {
 import { describeVolumesOfAnotherCluster } from './several-clusters.ts';
 import { buildLogAdvice } from './unhealthy-member.ts';
 import { ADD_MEMBER_LINK } from './repair-page.ts';
-import { findRejoinAdvice } from './pod-without-member.ts';
+import { findRemovedMemberAdvice } from './pod-without-member.ts';
 import { findFinishAdvice } from './replace-command.ts';
 
 /** The parts of the message that denies a pod's deletion or eviction. */
@@ -150,7 +150,8 @@ function describeShortageInCluster(context: MessageContext): VoterShortage {
     return {
       cause,
       next: [
-        findRejoinAdvice(context) ?? buildAddMembersAdvice('add members until there are three', context.situation.pods),
+        findRemovedMemberAdvice(context) ??
+          buildAddMembersAdvice('add members until there are three', context.situation.pods),
       ],
       offersOverride: true,
     };
@@ -161,7 +162,7 @@ function describeShortageInCluster(context: MessageContext): VoterShortage {
   const lowerExpectedAdvice = `if there are to be fewer, lower the replicas of the StatefulSet or spec.members.voters of EtcdGuard ${formatGuardName(context)}`;
   return {
     cause: [...causes, tooFewMembers].join('; '),
-    next: [...next, buildRejoinAdvice(context), [lowerExpectedAdvice]],
+    next: [...next, buildWaitForVotersAdvice(context), [lowerExpectedAdvice]],
     offersOverride: true,
   };
 }
@@ -180,8 +181,8 @@ export function buildAddMembersAdvice(text: string, pods: readonly Pick<PodFacts
  * Advises waiting, because some Helm charts remove a member from etcd when its pod stops, and add the member again when
  * the next pod starts.
  */
-function buildRejoinAdvice({ situation, view }: MessageContext): Advice {
-  const withCommand = findRejoinAdvice({ situation, view });
+function buildWaitForVotersAdvice({ situation, view }: MessageContext): Advice {
+  const withCommand = findRemovedMemberAdvice({ situation, view });
   if (withCommand !== null) return withCommand;
   const voters = (view?.members ?? []).filter(({ learner }) => !learner);
   const podsWithoutVoter = situation.pods

@@ -3,7 +3,7 @@ import type { Advice } from '../../text/denial.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { isOutOfRange } from '../ordinals.ts';
 import { formatRepairLink } from './repair-page.ts';
-import { findNewMemberAdvice, type ReplaceContext } from './replace-command.ts';
+import { findReplaceCommand, type ReplaceContext } from './replace-command.ts';
 
 /** Returns the pods that certainly run no member. */
 export function listPodsWithoutMember<Pod extends { readonly name: string }>(
@@ -17,7 +17,7 @@ export function listPodsWithoutMember<Pod extends { readonly name: string }>(
  * Advises on the one pod whose member was removed, as by a preStop hook. Returns null if there is no such pod, or if
  * `etcd-guard replace` can't repair it. An ordinary restart of some charts looks the same, so waiting comes first.
  */
-export function findRejoinAdvice(context: ReplaceContext): Required<Advice> | null {
+export function findRemovedMemberAdvice(context: ReplaceContext): Required<Advice> | null {
   const { situation, view } = context;
   const pod = view && findPodOfRemovedMember(situation, view);
   if (pod === null || situation.pods.some(({ setup }) => setup?.forcesNewCluster)) return null;
@@ -25,7 +25,7 @@ export function findRejoinAdvice(context: ReplaceContext): Required<Advice> | nu
   const wait = `wait for ${name} to join again, because some charts remove a member while its pod restarts`;
   const shrink = `If you are removing ${name} on purpose, finish that instead: ${formatRepairLink('shrink-an-etcd-cluster')}`;
   const replace = `Only if ${name} keeps failing to join, replace it, which deletes its data`;
-  return findNewMemberAdvice([wait, ...(isLast ? [shrink] : []), replace].join('. '), name, context);
+  return findReplaceCommand([wait, ...(isLast ? [shrink] : []), replace].join('. '), name, context);
 }
 
 /** Returns the only pod without a member, unless scaling explains it. `isLast` is true for the highest ordinal. */

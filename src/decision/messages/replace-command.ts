@@ -35,11 +35,11 @@ export function findReplaceAdvice(
 ): Required<Advice> | null {
   if (pod === undefined) return null;
   const members = (context.view?.members ?? []).filter(({ pods }) => pods.includes(pod));
-  return members.length === 1 ? findNewMemberAdvice(text, pod, context) : null;
+  return members.length === 1 ? findReplaceCommand(text, pod, context) : null;
 }
 
 /** Like `findReplaceAdvice`, but also for a pod whose member was removed already. */
-export function findNewMemberAdvice(
+export function findReplaceCommand(
   text: string,
   pod: string,
   { situation, view }: ReplaceContext,

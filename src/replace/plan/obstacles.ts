@@ -47,15 +47,15 @@ export function listObstacles(
   const settings = readSettings(container, buildPod(objects.statefulSet, objects.podName), objects);
   const claims = listOldClaims(record, objects);
   return [
-    ...(scriptAddsMember ? checkScript(settings) : []),
-    ...checkPeerName(objects, settings, service),
-    ...claims.flatMap((claim) => checkVolume(claim, objects, force)),
-    ...claims.flatMap((claim) => compareWithTemplate(claim, objects, defaultStorageClass)),
+    ...(scriptAddsMember ? listScriptObstacles(settings) : []),
+    ...listPeerNameObstacles(objects, settings, service),
+    ...claims.flatMap((claim) => listVolumeObstacles(claim, objects, force)),
+    ...claims.flatMap((claim) => listTemplateWarnings(claim, objects, defaultStorageClass)),
   ];
 }
 
 /** Bitnami's script looks for the others only with ETCD_ON_K8S, and can't verify their self-signed certificates. */
-function checkScript({ getVariable }: Settings): readonly Obstacle[] {
+function listScriptObstacles({ getVariable }: Settings): readonly Obstacle[] {
   const read = (name: string): string => getVariable(name) ?? '';
   const [onKubernetes, autoTls] = [read('ETCD_ON_K8S'), read('ETCD_AUTO_TLS')];
   if (autoTls === 'true') return [{ refusal: { kind: 'script-never-adds', because: 'auto-tls' } }];
@@ -80,7 +80,7 @@ export function findPeerService(objects: Objects): string | null {
  * has no name until it is Ready, unless its Service publishes all addresses. Even without a readiness probe, a joining
  * etcd exits before its name resolves.
  */
-function checkPeerName(objects: Objects, settings: Settings, object: Service | null): readonly Obstacle[] {
+function listPeerNameObstacles(objects: Objects, settings: Settings, object: Service | null): readonly Obstacle[] {
   const service = findPeerService(objects);
   if (service === null || object?.spec?.publishNotReadyAddresses === true) return [];
   const verifies = verifiesPeerNames(settings);
@@ -102,16 +102,21 @@ function verifiesPeerNames({ getValue, isOn, isPartial }: Settings): Answer {
   return mayBeOn ? 'unknown' : 'no';
 }
 
-function checkVolume(old: Claim, objects: Objects, force: boolean): readonly Obstacle[] {
+function listVolumeObstacles(old: Claim, objects: Objects, force: boolean): readonly Obstacle[] {
   const { metadata: { name: claim = '' } = {}, spec: { volumeName: volume = '' } = {} } = old;
   const state = objects.volumes.get(volume);
   if (!state?.object) return [];
   if (isStatic(state.object)) return [{ warning: { kind: 'needs-free-volume', claim, volume } }];
   const path = findNamedDirectory(state.object, claim);
-  return path === null ? [] : [checkNamedDirectory({ claim, path }, state, objects, force)];
+  return path === null ? [] : [toNamedDirectoryObstacle({ claim, path }, state, objects, force)];
 }
 
-function checkNamedDirectory(place: NamedDirectory, state: VolumeState, objects: Objects, force: boolean): Obstacle {
+function toNamedDirectoryObstacle(
+  place: NamedDirectory,
+  state: VolumeState,
+  objects: Objects,
+  force: boolean,
+): Obstacle {
   // The provisioner may delete the directory at any time, also after the new PVC has got it.
   if (state.kind === 'not-retainable')
     return { refusal: { kind: 'named-directory-not-retainable', ...place, detail: state.detail } };
@@ -123,7 +128,7 @@ function checkNamedDirectory(place: NamedDirectory, state: VolumeState, objects:
 }
 
 /** Compares requests, because a volume may be larger than what its PVC asked for. */
-function compareWithTemplate(old: Claim, objects: Objects, defaultClass: string | null): readonly Obstacle[] {
+function listTemplateWarnings(old: Claim, objects: Objects, defaultClass: string | null): readonly Obstacle[] {
   const claim = old.metadata?.name ?? '';
   const next = findClaimTemplate(claim, objects);
   const size = { was: getRequest(old), is: getRequest(next) };

@@ -22,7 +22,7 @@ export function formatMoveAside(data: OldData): string {
     `cd ${quotePath(dataDirectory)}`,
     `aside=${quotePath(asideDirectory)}`,
     'if [ -e "$aside/member" ]; then refuse "the old data is in $aside already"; fi',
-    ...checkIds(data),
+    ...buildIdChecks(data),
     'mkdir -p "$aside"',
     String.raw`find . -mindepth 1 -maxdepth 1 ${skipped.join(' ')} ! -name "replaced-*" -exec mv {} "$aside" \;`,
     `mv ${last.join(' ')} "$aside"`,
@@ -32,7 +32,7 @@ export function formatMoveAside(data: OldData): string {
 }
 
 /** Returns shell lines that refuse any data but the old member's. The second record of every WAL file has both IDs. */
-function checkIds({ member, clusterId, walPath }: OldData): readonly string[] {
+function buildIdChecks({ member, clusterId, walPath }: OldData): readonly string[] {
   const readHeader = `header=$(od -An -v -tx1 -N64 ${quotePath(walPath)}/*.wal) || refuse "no WAL can be read"`;
   const [memberBytes, clusterBytes] = [`08 ${toVarint(member.id)} 10`, `10 ${toVarint(clusterId)}`];
   const refuseNew = 'refuse "this is not the data of the old member"';

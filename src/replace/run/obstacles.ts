@@ -36,7 +36,7 @@ export async function checkObstacles(
     defaultStorageClass,
     force: request.force || !mayRefuse,
   });
-  const held = await checkClaimsCanGoAtOnce(record, observation, kubernetes);
+  const held = await listHeldClaimObstacles(record, observation, kubernetes);
   return [...obstacles, ...held].map(({ refusal, warning }) => {
     if (refusal === undefined) return `Warning: ${describeWarning(warning, request)}`;
     return mayRefuse ? refuse(refusal) : `Warning: ${formatRefusal(refusal, request)}\n${GOES_ON}`;
@@ -44,7 +44,7 @@ export async function checkObstacles(
 }
 
 /** A script that adds the member leaves no time to retry a deletion. A dry run knows the mode and all overrides. */
-async function checkClaimsCanGoAtOnce(
+async function listHeldClaimObstacles(
   record: ReplaceRecord,
   observation: Observation,
   kubernetes: Kubernetes,
