@@ -101,6 +101,9 @@ export interface ClusterView extends ViewForRules {
   readonly term: bigint | null;
 }
 
+/** The number of voters in the smallest cluster that keeps its quorum without one of them. */
+export const MIN_FAULT_TOLERANT_SIZE = 3;
+
 /**
  * Returns the quorum size: more than half of the voters in the member list. The member whose pod is to be
  * deleted is counted too, because a member remains a voter after its pod is deleted.

@@ -4,9 +4,6 @@ import { nonEmpty } from '../text/json.ts';
 import type { Member } from '../kubernetes/members/member.ts';
 import { startsEtcdDirectly } from '../pods/containers.ts';
 
-/** The size of the smallest cluster that can lose a member. In a smaller one, every drain would be denied forever. */
-export const MIN_FAULT_TOLERANT_SIZE = 3;
-
 /** Returns the known host names and IPs at which peers reach this member, in lower case. */
 export function getPeerHosts(member: Member): readonly string[] {
   const { pod, object } = member;

@@ -3,7 +3,7 @@
  * installation, and make the next drain or lost node fatal. No decision depends on them.
  */
 import { ExpiringCache } from '../concurrency/expiring-cache.ts';
-import { getQuorumSize } from '../decision/cluster-view.ts';
+import { MIN_FAULT_TOLERANT_SIZE, getQuorumSize } from '../decision/cluster-view.ts';
 import { formatNames } from '../decision/messages/format.ts';
 import {
   API_TIMEOUT_MS,
@@ -22,9 +22,6 @@ import {
 import { isNodeReady, type LivePod } from '../kubernetes/members/live-pod.ts';
 import type { Node } from '../objects/kinds.ts';
 import { hasController, type PodSnapshot } from '../pods/pod.ts';
-
-/** With fewer voters, the loss of a single one stops etcd. */
-export const MIN_RESILIENT_VOTERS = 3;
 
 /** A pod, and the client port of its member. */
 export interface MemberPod {
@@ -77,7 +74,7 @@ function describeDataLeftBehind({ pod, port }: MemberPod): string | null {
  * node could run a member.
  */
 export function describeCrowdedNode({ pods, nodes }: Placement, voters: number): string | null {
-  if (voters < MIN_RESILIENT_VOTERS) return null;
+  if (voters < MIN_FAULT_TOLERANT_SIZE) return null;
   const podsByNode = Map.groupBy(pods, ({ pod }) => pod.nodeName);
   for (const [node, { length }] of podsByNode) {
     const isNeeded = voters - length < getQuorumSize(voters);

@@ -1,4 +1,5 @@
 import {
+  MIN_FAULT_TOLERANT_SIZE,
   findRemainingVoters,
   getMemberName,
   getQuorumSize,
@@ -9,7 +10,7 @@ import {
 import { formatNames } from '../decision/messages/format.ts';
 import { formatGuardCommand } from '../decision/messages/guard-command.ts';
 import { toSentence } from '../text/sentence.ts';
-import { describeCrowdedNode, describeEphemeralData, MIN_RESILIENT_VOTERS, type Placement } from './placement.ts';
+import { describeCrowdedNode, describeEphemeralData, type Placement } from './placement.ts';
 import { summarizeHealthProblem } from '../decision/messages/causes.ts';
 import type { PodFacts } from '../decision/situation.ts';
 import { buildAddMembersAdvice } from '../decision/messages/advice.ts';
@@ -86,13 +87,13 @@ function checkDataAtRisk(view: ClusterView): readonly Weakness[] {
 
 function checkTooFewVoters(view: ClusterView, pods: readonly Pick<PodFacts, 'name' | 'setup'>[]): readonly Weakness[] {
   const { voters } = view;
-  if (voters >= MIN_RESILIENT_VOTERS) return [];
+  if (voters >= MIN_FAULT_TOLERANT_SIZE) return [];
   const subject = voters === 1 ? 'its only voter' : 'either of its two voters';
   // If the cluster has shrunk, these are the pods of the removed members.
   const podsWithoutMember = listPodsWithoutMember(pods, view).map(({ name }) => name);
   const verb = podsWithoutMember.length === 1 ? 'runs' : 'run';
   const suffix = podsWithoutMember.length === 0 ? '' : ` (${formatNames(podsWithoutMember)} ${verb} no member)`;
-  const [advice] = buildAddMembersAdvice(`add members until there are ${MIN_RESILIENT_VOTERS}`, pods);
+  const [advice] = buildAddMembersAdvice(`add members until there are ${MIN_FAULT_TOLERANT_SIZE}`, pods);
   return [{ reason: 'TooFewVoters', sentence: `etcd stops with the loss of ${subject}`, addAdvice: advice + suffix }];
 }
 

@@ -1,5 +1,5 @@
 import type { Advice } from '../../text/denial.ts';
-import type { ClusterView } from '../cluster-view.ts';
+import { MIN_FAULT_TOLERANT_SIZE, type ClusterView } from '../cluster-view.ts';
 import type { Guard, PodFacts } from '../situation.ts';
 import { formatGuardCommand } from './guard-command.ts';
 import { formatRepairLink, formatReplacementLink } from './repair-page.ts';
@@ -11,9 +11,6 @@ export interface ReplaceContext {
   };
   readonly view: ClusterView | null;
 }
-
-/** With fewer voters, etcd has no quorum between `member add` and the start of the new member. */
-const MIN_VOTERS = 3;
 
 /** The command needs the user's permissions, which etcd-guard's pod does not have. */
 export const ON_OWN_MACHINE = 'on your own machine (to install it, see docs/reference/command-line.md#install)';
@@ -59,7 +56,7 @@ export function findReplaceCommand(
 function canSpareMember(pod: string, { leader, members }: ClusterView): boolean {
   if (leader.kind !== 'confirmed' || members.some(({ learner }) => learner)) return false;
   const others = members.filter(({ pods }) => !pods.includes(pod));
-  return others.length + 1 >= MIN_VOTERS && others.every(({ health }) => health === 'Healthy');
+  return others.length + 1 >= MIN_FAULT_TOLERANT_SIZE && others.every(({ health }) => health === 'Healthy');
 }
 
 /** True if the pod belongs to a StatefulSet that no operator is known to own. */

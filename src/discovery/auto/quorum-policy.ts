@@ -1,5 +1,5 @@
 import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
-import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
+import { MIN_FAULT_TOLERANT_SIZE } from '../../decision/cluster-view.ts';
 import type { FoundEtcd } from './found-etcd.ts';
 
 /** How long an operator may take to replace a member. After that, fewer than three voters are taken as intended. */

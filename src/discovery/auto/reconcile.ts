@@ -5,7 +5,7 @@ import type { Pod } from '../../objects/pod.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import { findMembers } from '../clusters.ts';
 import { readConfigMaps } from '../namespace-data.ts';
-import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
+import { MIN_FAULT_TOLERANT_SIZE } from '../../decision/cluster-view.ts';
 import { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest } from '../connection-check.ts';
 import type { Backoff } from './backoff.ts';

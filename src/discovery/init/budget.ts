@@ -1,9 +1,8 @@
 import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { labelSelector } from '../../kubernetes/guards/schema.ts';
-import { getQuorumSize } from '../../decision/cluster-view.ts';
+import { MIN_FAULT_TOLERANT_SIZE, getQuorumSize } from '../../decision/cluster-view.ts';
 import type { Json } from '../../text/json.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
-import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import { disruptionBudgetsIn } from '../../kubernetes/api/resources.ts';
 import type { PodDisruptionBudget } from '../../objects/kinds.ts';

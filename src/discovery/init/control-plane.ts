@@ -1,6 +1,6 @@
 import { deploymentsIn, NAMESPACES } from '../../kubernetes/api/resources.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../kubernetes/guards/names.ts';
-import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
+import { MIN_FAULT_TOLERANT_SIZE } from '../../decision/cluster-view.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import { readDisruptionBudgets } from './budget.ts';
 import type { ControlPlane } from './distributions.ts';

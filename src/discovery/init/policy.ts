@@ -1,8 +1,9 @@
+import { MIN_FAULT_TOLERANT_SIZE } from '../../decision/cluster-view.ts';
 import { statefulSetsIn } from '../../kubernetes/api/resources.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
 import { AUTOMATED_CALLERS, isOwnedByOperator } from '../operators.ts';
-import { MIN_FAULT_TOLERANT_SIZE, countInitialMembers } from '../peers.ts';
+import { countInitialMembers } from '../peers.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import { proposeShutdown } from './shutdown.ts';
 

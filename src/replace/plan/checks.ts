@@ -1,6 +1,13 @@
 /* The conditions for a replacement. They are checked before the plan is shown, and again before each step. */
 import type { Cause } from '../../decision/cause.ts';
-import { getMemberName, hasQuorum, isLeader, listAlarms, type MemberView } from '../../decision/cluster-view.ts';
+import {
+  MIN_FAULT_TOLERANT_SIZE,
+  getMemberName,
+  hasQuorum,
+  isLeader,
+  listAlarms,
+  type MemberView,
+} from '../../decision/cluster-view.ts';
 import { findNewerData } from '../../decision/last-copy.ts';
 import { describeCause, summarizeHealthProblem } from '../../decision/messages/causes.ts';
 import { toDataRecord } from '../../kubernetes/guards/volume-records.ts';
@@ -13,8 +20,6 @@ import { findMember, listOldClaims } from './progress.ts';
 import type { ReplaceRecord } from './record.ts';
 import { refuse } from './refusals.ts';
 import { readTemplate, type MemberTemplate } from './template.ts';
-
-const MIN_VOTERS = 3;
 
 /** Refuses a StatefulSet that an operator owns, or that an unfinished restore is changing. */
 export function checkOwnership({ metadata = {} }: StatefulSet): void {
@@ -88,7 +93,7 @@ function checkOthers(record: ReplaceRecord, observation: Observation): readonly 
   const others = listOthers(record, observation);
   const learner = view.members.find((member) => member.learner);
   if (learner !== undefined) refuse({ kind: 'learner', member: getMemberName(learner) });
-  if (others.length + 1 < MIN_VOTERS) refuse({ kind: 'too-few-voters', voters: others.length + 1 });
+  if (others.length + 1 < MIN_FAULT_TOLERANT_SIZE) refuse({ kind: 'too-few-voters', voters: others.length + 1 });
   const problems = listProblems(others, observation);
   const member = findMember(record, observation);
   if (problems.length > 0) refuse({ kind: 'others-unhealthy', problems, isHealthy: member?.health === 'Healthy' });
