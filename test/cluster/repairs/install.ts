@@ -47,7 +47,9 @@ async function installKustomization(etcd: RepairedEtcd, directory: string, varia
 function rename(objects: readonly KubernetesObject[], name: string): KubernetesObject[] {
   const text = JSON.stringify(objects).replaceAll(/(?<="app\.kubernetes\.io\/name":")etcd(?=")|etcd(?=-\d[=.])/g, name);
   const renamed: KubernetesObject[] = JSON.parse(text);
-  for (const { metadata = {} } of renamed.filter((one) => isStatefulSet(one) || isGuard(one))) metadata.name = name;
+  for (const { kind, metadata = {} } of renamed) {
+    if (kind === 'StatefulSet' || kind === 'EtcdGuard') metadata.name = name;
+  }
   return renamed;
 }
 
