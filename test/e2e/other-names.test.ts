@@ -53,6 +53,8 @@ const scale = (name: string, replicas: number) =>
   getAnswer(admin.patch(`${SETS}/${name}/scale`, { spec: { replicas } }));
 const evict = (name: string) =>
   getAnswer(admin.requestText('POST', `${PODS}/${name}/eviction`, { metadata: { name } }));
+const readEvents = async (name: string) =>
+  eventsSchema.parse(await admin.list(`${NAMESPACE}/events?fieldSelector=involvedObject.name=${name}`));
 const readGuard = ({ name }: RecoverableEtcd) => admin.get(`${GUARDS}/${name}`);
 
 /** Starts three members that hold some keys, and waits until their PVCs have deletion protection. */
@@ -158,9 +160,9 @@ describe('a healthy etcd', { timeout: 180_000 }, () => {
 
   test('has the deletion of a PVC with "etcd" in a label denied by the webhook, with an Event and a metric', async () => {
     expect(await deleteClaim('kv-0')).toMatch(/"claims\.auto\.etcd-guard\.io" denied the request.*DataInUse/s);
-    const readEvents = async () =>
-      eventsSchema.parse(await admin.list(`${NAMESPACE}/events?fieldSelector=involvedObject.name=data-kv-0`));
-    await expect.poll(readEvents, POLL).toContainEqual({ message: expect.stringContaining('it would be lost') });
+    await expect
+      .poll(() => readEvents('data-kv-0'), POLL)
+      .toContainEqual({ message: expect.stringContaining('it would be lost') });
     expect(await cluster.readMetrics()).toMatch(/^etcdguard_claim_reviews_total{.*reason="DataInUse".*} 1$/m);
   });
 
