@@ -242,9 +242,14 @@ describe('the off switch, while etcd-guard is down', () => {
     const kinds = [...KINDS, 'ValidatingAdmissionPolicyBinding'];
     await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock-');
     const left = await api.kubectl('get', kinds.join(), '-o=jsonpath={.items[*].metadata.name}');
-    // Deletion protection stays, if that version has it.
-    expect(left.stdout.replace(' deletion-protection.etcd-guard.io', '')).toBe(
-      'auto-protect-guards.etcd-guard.io auto-protect-namespaces.etcd-guard.io',
+    // Deletion protection stays.
+    expect(left.stdout.split(' ')).toEqual(
+      [
+        'auto-protect-guards',
+        'auto-protect-namespaces',
+        'deletion-protection-or-missing-crd',
+        'deletion-protection',
+      ].map((name) => `${name}.etcd-guard.io`),
     );
   });
 });
