@@ -209,7 +209,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       `If etcd is healthy, replace the member (${SEE_REPLACEMENT_STEPS}).`,
       'If an operator runs the pods without a StatefulSet, let the operator replace the member.',
       "If the message says that etcd-guard can't talk to a member whose pod is Ready, check the certificate, the credentials and the network first.",
-      'To delete the whole cluster, first set spec.suspend: true in its EtcdGuard. If the cluster is already scaled to 0, retry when its pods are gone.',
+      'To delete the whole cluster, first stop it and turn its deletion protection off (docs/operate/remove-etcd.md). If the cluster is already scaled to 0, retry when its pods are gone.',
     ],
   ],
   DeletionProtected: [
