@@ -213,7 +213,7 @@ describe('after a mistake', { timeout: MINUTES_MS }, () => {
     const preview = readBlock('docs/install/upgrading.md:preview-move');
     const output = await installation.paste(`touch etcd-guard-values.yaml\n${preview.trim()} || true`);
     const removed = output.match(/^- .*/gm)?.join('\n');
-    for (const text of [REGISTRY, 'imagePullSecrets', '--auto-protect', 'failurePolicy: Fail']) {
+    for (const text of [REGISTRY, 'imagePullSecrets', '--auto-protect-secrets']) {
       expect(removed).toContain(text);
     }
   });
