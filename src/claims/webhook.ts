@@ -16,8 +16,8 @@ import {
 } from '../webhook/admission/review-handler.ts';
 import { ReviewLoop, type ReviewKind } from '../webhook/admission/review-loop.ts';
 import type { Obstacle } from '../decision/situation.ts';
-import { isLabelledAsEtcd } from '../pods/signs.ts';
 import type { ApiReader } from '../kubernetes/api/api.ts';
+import { claimLooksLikeEtcd } from '../kubernetes/guards/fails-closed.ts';
 import { wrapApiError } from '../kubernetes/guards/kubernetes-source.ts';
 import type { AddOnContext } from '../serve/add-on.ts';
 import {
@@ -36,9 +36,6 @@ import { UnrecordedReviews } from './unrecorded-reviews.ts';
 import { formatVerdict } from './messages.ts';
 import { logIfUnexpected, type Logger } from '../telemetry/logger.ts';
 import { ExpectedError, getSafeMessage } from '../text/error.ts';
-
-/** Matches the names that a StatefulSet of etcd typically gives to its claims, such as `data-etcd-0`. */
-const ETCD_CLAIM_NAME = /\betcd\b.*-\d+$/;
 
 type ClaimContext = Pick<
   AddOnContext,
@@ -87,10 +84,8 @@ export function serveKubernetes(context: ClaimContext) {
       const denial = `PersistentVolumeClaim ${request.name} may hold data of etcd. ${message ?? INTERNAL_ERROR_MESSAGE}`;
       const warning = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${describeFailedReview(error)}`;
       // Deny only if the claim appears to be etcd's: a failure of etcd-guard must not block other workloads' claims.
-      const isDenied =
-        isListedInGuardStatus(request, context) ||
-        isLabelledAsEtcd(request.labels) ||
-        ETCD_CLAIM_NAME.test(request.name);
+      // The policy leaves each claim that looks like etcd's to this review, and a new replica may know no records yet.
+      const isDenied = isListedInGuardStatus(request, context) || claimLooksLikeEtcd(request);
       reportFailure(toObjectRequest(request), error, reporter, isDenied ? denial : undefined);
       return isDenied
         ? denied(reviewId, { operation: 'delete', message: toSingleLine(denial), reason: 'InternalError' })

@@ -85,3 +85,12 @@ describe.each([
     expect(new Set(await finish(deleteOthers(SEATS + 1, prefix)))).toEqual(new Set(['Busy']));
   });
 });
+
+test.each([
+  ['data-myetcd-0', {}],
+  ['data-kv-0', { app: 'kamaji-etcd' }],
+])('a failed review denies the PVC %s with the labels %j, which the policy leaves to it', async (name, labels) => {
+  const { api, reader } = new GuardedStatefulSet();
+  api.fault = () => new ApiError('timeout', 'it failed');
+  expect(await createClaimReviewer(reader)({ oldObject: claimObject(name, { labels }) })).toBe('InternalError');
+});
