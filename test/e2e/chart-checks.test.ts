@@ -27,10 +27,11 @@ beforeAll(async () => {
   const type = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard' };
   await api.admin.create(GUARDS, { ...type, metadata: { name: 'without-status' }, spec });
   await api.admin.create(GUARDS, { ...type, metadata: { name: 'kv' }, spec });
-  const members = [...PODS.map(({ name }) => ({ pod: name })), { pod: 'deleted' }, {}];
-  await api.admin.patch(`${GUARDS}/kv/status`, {
-    status: { members: members.map((one) => ({ ...one, health: 'Healthy' })) },
-  });
+  const pods = PODS.map(({ name }) => ({ pod: name }));
+  const members = [...pods.slice(0, -1), { pod: 'deleted' }, {}].map((one) => ({ ...one, health: 'Healthy' }));
+  // The last pod has only a record, as all pods have while etcd-guard can't query etcd.
+  const records = pods.slice(-2).map((one) => [one.pod, { ...one, member: 'a', clusterId: 'b', raftIndex: '1' }]);
+  await api.admin.patch(`${GUARDS}/kv/status`, { status: { members, volumes: Object.fromEntries(records) } });
 });
 
 afterAll(async () => {
@@ -48,7 +49,7 @@ describe('with protected pods that do not look like etcd, helm upgrade', () => {
 
   test('changes nothing, names exactly those pods, and succeeds after the command that it prints', async () => {
     const { exitCode, stderr } = await checkout.attempt(`${UPGRADE} --reset-values`);
-    const names = PODS.flatMap(({ name }) => (name.startsWith('other-') ? [name] : []));
+    const names = PODS.flatMap(({ name }) => (name.startsWith('other-') ? [name] : [])).toSorted();
     const command = `kubectl label pod -n default ${names.join(' ')} etcd-guard.io/runs=etcd`;
     expect(exitCode).toBe(1);
     expect(stderr).toContain('webhook.etcdOnly=false');

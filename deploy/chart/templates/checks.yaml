@@ -38,7 +38,8 @@
 {{- $names := list }}
 {{- /* A label in the selector is a sign of every pod, which saves looking them up. */}}
 {{- if not (dig "spec" "selector" "matchLabels" dict . | values | join " " | contains "etcd") }}
-{{- range dig "status" "members" list . }}
+{{- /* status.members is empty while etcd-guard can't query etcd, but the records of the volumes stay. */}}
+{{- range concat (dig "status" "members" list .) (dig "status" "volumes" dict . | values) }}
 {{- with lookup "v1" "Pod" $namespace (.pod | default "-") }}
 {{- if not (include "etcd-guard.hasSignOfEtcd" .) }}
 {{- $names = append $names .metadata.name }}
@@ -46,7 +47,7 @@
 {{- end }}
 {{- end }}
 {{- end }}
-{{- if $names }}-n {{ $namespace }} {{ join " " $names }}{{ end }}
+{{- if $names }}-n {{ $namespace }} {{ uniq $names | sortAlpha | join " " }}{{ end }}
 {{- end }}
 
 {{- /* Not empty if the pod passes the test etcd-guard.cel.hasSignOfEtcd in _conditions.tpl. */}}
