@@ -453,6 +453,11 @@ describe('on a real API server', () => {
     ['get validatingwebhookconfigurations/etcd-guard'],
     ['watch validatingwebhookconfigurations/etcd-guard'],
     ['patch validatingwebhookconfigurations/etcd-guard'],
+    // Auto-protect's. Its admission policies limit the writes.
+    ['patch etcdguards.etcd-guard.io -n etcd'],
+    ['delete etcdguards.etcd-guard.io -n etcd'],
+    ['create etcdguards.etcd-guard.io -n etcd'],
+    ['get configmaps -n kube-system'],
   ])('etcd-guard may %s', async (question) => {
     const { stdout, exitCode } = await api.kubectl('auth', 'can-i', ...question.split(' '), AS_GUARD);
     expect([stdout.trim(), exitCode]).toEqual(['yes', 0]);
@@ -462,9 +467,8 @@ describe('on a real API server', () => {
     casesOnce<[string]>([
       ['* * -A'],
       ['update etcdguards.etcd-guard.io -n etcd'],
-      ['patch etcdguards.etcd-guard.io -n etcd'],
-      ['delete etcdguards.etcd-guard.io -n etcd'],
-      ['create etcdguards.etcd-guard.io -n etcd'],
+      ['update namespaces'],
+      ['delete namespaces'],
       ['delete pods -n etcd'],
       ['create pods -n etcd'],
       ['update pods -n etcd'],
@@ -492,7 +496,7 @@ describe('on a real API server', () => {
       ['create validatingwebhookconfigurations'],
       ['patch mutatingwebhookconfigurations/etcd-guard'],
       ['update statefulsets.apps -n etcd'],
-      ['get configmaps -n kube-system'],
+      ['list configmaps -n kube-system'],
       ['bind clusterroles'],
       ['escalate clusterroles'],
       ['impersonate users'],
