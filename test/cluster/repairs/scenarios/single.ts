@@ -35,7 +35,7 @@ async function moveAside({ etcd, page }: Site, claim: string): Promise<void> {
   const expiresAtMs = Date.parse((await readClaim()).metadata?.annotations?.[UNTIL] ?? '');
   assert.ok(expiresAtMs <= Date.now() + 15 * 60_000, 'the override does not expire within 15 minutes');
   await etcd.kubectl('annotate', 'pvc', claim, '--overwrite', `${UNTIL}=${new Date(0).toISOString()}`);
-  await assert.rejects(cluster.request('DELETE', `${claimPath}?dryRun=All`), /denied the request/);
+  await assert.rejects(cluster.request('DELETE', `${claimPath}?dryRun=All`), /Its break-glass is not active/);
 
   await page.follow('docs/repair/lost-quorum.md:aside', words, answerPrompts('y'));
   assert.equal(await cluster.find(claimPath), undefined);
