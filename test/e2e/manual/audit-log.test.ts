@@ -86,6 +86,8 @@ test('the log has the deletion of a namespace', async () => {
 });
 
 test('the log shows who has scaled a StatefulSet to 0, and who has deleted it', async () => {
+  // The first test has left a PVC Terminating, whose data the scale-down would lose.
+  await checkout.paste(readBlock('docs/operate/remove-etcd.md:suspend', { NAME: 'etcd', NS: 'default' }));
   await checkout.paste('kubectl scale statefulset etcd --replicas=0 && kubectl delete statefulset etcd --wait=false');
   await expect
     .poll(listRequests, POLL)
