@@ -101,8 +101,8 @@ describe('without auto-protect', { timeout: TIMEOUT_MS }, () => {
   test("init's EtcdGuard keeps the data, until the command that the denial prints is run", async () => {
     await protectWithInit('printed');
     await expectProtected('printed');
-    const columns = await checkout.paste('kubectl get etcdguards -n printed -o wide');
-    expect(columns).toMatch(/DELETION PROTECTION +MODE\n.* True +Enforce$/);
+    const readColumns = () => checkout.paste('kubectl get etcdguards -n printed -o wide');
+    await expect.poll(readColumns, POLL).toMatch(/DELETION PROTECTION +MODE\n.* True +Enforce$/);
 
     const denial = await tryToDelete('namespace printed');
     await checkout.paste(denial.slice(denial.indexOf('kubectl patch')));

@@ -300,17 +300,20 @@ describe('the PVC of a member', { timeout: 300_000 }, () => {
 
   test('is deleted right after the removal once it has the label that `replace` prints', async () => {
     const etcd = await startForTest('scripted');
-    expect(await deleteAsReplace('scripted-2', 'dry-run')).toBe('policy');
-    const { name, labels = {} } = (await admin.get(`${CLAIMS}/data-scripted-2`)).metadata;
+    // `replace` removes only a follower, because an election would delay the deletion.
+    const ordinal = (await readGuard(etcd)).status?.['leader'] === 'scripted-2' ? 1 : 2;
+    const pod = etcd.getPodName(ordinal);
+    expect(await deleteAsReplace(pod, 'dry-run')).toBe('policy');
+    const { name, labels = {} } = (await admin.get(`${CLAIMS}/data-${pod}`)).metadata;
     for (const command of listCommandsToAskEtcd({ metadata: { name, labels } }))
       expect(await cluster.api.kubectl(...command.split(' '))).toMatchObject({ exitCode: 0 });
-    expect(await deleteAsReplace('scripted-2', 'dry-run')).toBe('webhook');
+    expect(await deleteAsReplace(pod, 'dry-run')).toBe('webhook');
 
-    await etcd.removeMember(2);
-    expect(await deleteAsReplace('scripted-2', 'dry-run')).toBe(ALLOWED);
+    await etcd.removeMember(ordinal);
+    expect(await deleteAsReplace(pod, 'dry-run')).toBe(ALLOWED);
     expect(await listTerminatingClaims(etcd)).toEqual([]);
-    expect(await deleteAsReplace('scripted-2')).toBe(ALLOWED);
-    expect(await listTerminatingClaims(etcd)).toEqual(['data-scripted-2']);
+    expect(await deleteAsReplace(pod)).toBe(ALLOWED);
+    expect(await listTerminatingClaims(etcd)).toEqual([`data-${pod}`]);
   });
 
   test('is deleted in audit mode, with a warning of the policy, and counts once in the report', async () => {
