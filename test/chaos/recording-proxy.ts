@@ -4,6 +4,7 @@ import { Agent, createServer, request as httpsRequest, type Server } from 'node:
 import { text } from 'node:stream/consumers';
 import { z } from 'zod';
 import { CertificateAuthority } from '../harness/network/certificates.ts';
+import { KEEP_ALIVE } from '../harness/network/keep-alive.ts';
 import { findFreePort } from '../harness/network/loopback.ts';
 import { getMember } from './claims.ts';
 import { now, type History, type Review } from './history.ts';
@@ -130,7 +131,7 @@ export class RecordingProxy {
     if (target === undefined) return failedAnswer('no replica listens');
     let agent = this.#agents.get(target.https);
     if (agent === undefined) {
-      agent = new Agent({ ca: target.ca, keepAlive: true });
+      agent = new Agent({ ca: target.ca, ...KEEP_ALIVE });
       this.#agents.set(target.https, agent);
     }
     try {

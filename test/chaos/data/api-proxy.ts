@@ -8,6 +8,7 @@ import { KubeConfig } from '@kubernetes/client-node';
 import { CertificateAuthority } from '../../harness/network/certificates.ts';
 import { GUARD_USER } from '../../harness/installations/guarded-cluster.ts';
 import type { KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
+import { KEEP_ALIVE } from '../../harness/network/keep-alive.ts';
 import { findFreePort } from '../../harness/network/loopback.ts';
 
 /** Returns the HTTP code to answer a request with, or null to pass it on. */
@@ -43,7 +44,7 @@ export class ApiProxy {
       ca: api.ca,
       cert: atob(certData),
       key: atob(keyData),
-      keepAlive: true,
+      ...KEEP_ALIVE,
     });
     const authority = await CertificateAuthority.create('proxy authority');
     const certificate = await authority.issue({ commonName: 'proxy', names: ['127.0.0.1'] });

@@ -7,6 +7,7 @@ import { json } from 'node:stream/consumers';
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import { CertificateAuthority, type CertificateFiles } from '../network/certificates.ts';
+import { KEEP_ALIVE } from '../network/keep-alive.ts';
 import type { EtcdCluster } from '../etcd/etcd-cluster.ts';
 import type { KubeObject } from '../kubernetes/kube-client.ts';
 import { ManagedProcess } from '../processes/managed-process.ts';
@@ -139,7 +140,7 @@ export class GuardProcess {
     this.authority = init.authority;
     this.guardsFile = init.guardsFile;
     this.certificate = init.certificate;
-    this.#agent = new Agent({ ca: init.ca, keepAlive: true });
+    this.#agent = new Agent({ ca: init.ca, ...KEEP_ALIVE });
     this.#directory = init.directory;
   }
 

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import { createSecureContext } from 'node:tls';
 import { z } from 'zod';
 import type { Certificate } from '../network/certificates.ts';
+import { KEEP_ALIVE } from '../network/keep-alive.ts';
 import { diffFields } from './changes.ts';
 
 /** A Kubernetes object, with as much of its shape as tests rely on. */
@@ -128,7 +129,7 @@ export class KubeClient {
       cert: identity.cert,
       key: identity.key,
     });
-    this.#agent = new Agent({ secureContext, keepAlive: true });
+    this.#agent = new Agent({ secureContext, ...KEEP_ALIVE });
   }
 
   get(path: string): Promise<KubeObject> {
