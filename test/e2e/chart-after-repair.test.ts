@@ -290,11 +290,10 @@ test('replacing the StatefulSet keeps its pod and creates the others, also if th
   await expect.poll(listPods, { timeout: 30_000 }).toHaveLength(1);
   const first = await listPods();
 
-  await release.follow(
-    'docs/repair/lost-quorum.md:parallel',
-    'docs/repair/lost-quorum.md:recreate',
-    'docs/repair/lost-quorum.md:recreate',
-  );
+  await release.follow('docs/repair/lost-quorum.md:parallel', 'docs/repair/lost-quorum.md:recreate');
+  // A pod that is adopted during the next `--cascade=orphan` would be deleted by the garbage collector.
+  await paste(`kubectl wait statefulsets --all -n ${release.namespace} --for=jsonpath={.status.replicas}=3`);
+  await release.follow('docs/repair/lost-quorum.md:recreate');
   await expect.poll(listPods, { timeout: 30_000 }).toHaveLength(3);
   expect((await listPods())?.slice(0, 1)).toEqual(first);
   await release.upgrade({ policy: 'Parallel', image: 'etcd:2' });

@@ -100,4 +100,6 @@ export async function switchToOrderedReady(etcd: RepairedEtcd): Promise<void> {
   };
   await etcd.kubectl('delete', 'statefulset', etcd.name, '--cascade=orphan');
   await apply(etcd, [set]);
+  // A pod that is adopted during the next `--cascade=orphan` would be deleted by the garbage collector.
+  await etcd.kubectl('rollout', 'status', `statefulset/${etcd.name}`, '--timeout=10m');
 }
