@@ -2,8 +2,10 @@ import type { CoreV1EventList } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { parseTrialRecord } from '../../../../src/kubernetes/guards/trial-record.ts';
 import { MEMBERS } from '../../driver/etcd.ts';
+import { readInstallArguments } from '../../driver/guard.ts';
 import { getName, getNode } from '../../driver/pods.ts';
 import { kubectl, run } from '../../driver/programs.ts';
+import { defer } from '../../driver/scope.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { awaitOldVolumesGone, drain } from '../drain.ts';
 import { inAuditMode } from '../mode.ts';
@@ -12,6 +14,13 @@ import type { Scenario, Stage } from '../scenario.ts';
 
 interface EtcdGuardList {
   readonly items: readonly { readonly metadata: { readonly uid: string }; readonly spec: unknown }[];
+}
+
+/** The README's command sets no value that a switch could lose. This one restarts no replica. */
+async function setOtherValue(): Promise<void> {
+  const upgrade = ['upgrade', '--reset-values', ...readInstallArguments()];
+  defer(() => run('helm', upgrade));
+  await run('helm', [...upgrade, '--set', 'commonAnnotations.owner=storage']);
 }
 
 /** Returns what a switch must keep: the chart's other values, and the EtcdGuard. */
@@ -88,6 +97,7 @@ async function disruptInAuditMode(stage: Stage): Promise<void> {
 export const AUDIT: Scenario = {
   name: 'audit-mode',
   async run(stage) {
+    await setOtherValue();
     const kept = await readKept(stage);
     await inAuditMode(stage, async () => {
       assert.deepEqual(await readKept(stage), kept);
