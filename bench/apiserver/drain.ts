@@ -64,7 +64,7 @@ export async function measureDrain(bench: Bench, installation: Installation): Pr
 }
 
 /** Evicts these pods one after the other. The time is a median, since one outlier would dominate a mean of so few. */
-async function measureCost({ api, replica }: Installation, pods: readonly Pod[]): Promise<Cost> {
+export async function measureCost({ api, replica }: Installation, pods: readonly Pod[]): Promise<Cost> {
   const callsBefore = await countCalls(api);
   const usedMs: number[] = [];
   for (const pod of pods) {

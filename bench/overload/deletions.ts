@@ -10,7 +10,6 @@ import { interleave, type Version } from '../versions.ts';
 import { sendWithRetries, type Answer } from './answers.ts';
 import type { ComparedBurst } from './comparison.ts';
 import { createClusters, restartAndSettle } from './fleet.ts';
-import { calibrateSlowCpu } from './slow-cpu.ts';
 
 /** The chart value with which a timeout lets a deletion pass. */
 export const FAIL_OPEN = 'autoProtect.failurePolicy=Ignore';
@@ -38,7 +37,11 @@ export interface DeletionBurst {
 type Deletions = readonly (readonly (() => Promise<void>)[])[];
 
 /** Deletes all pods, and then all PVCs, of this many etcd clusters. */
-export function measureDeletions(bench: Bench, { clusters, pairs, claimRuns }: Lengths['deletionFleets'][number]) {
+export function measureDeletions(
+  bench: Bench,
+  { clusters, pairs, claimRuns }: Lengths['deletionFleets'][number],
+  slowMillicores: number,
+) {
   return Installation.use([FAIL_OPEN], async (installation) => {
     const programs = await bench.getPrograms();
     await installation.restartReplica(programs.current);
@@ -57,15 +60,14 @@ export function measureDeletions(bench: Bench, { clusters, pairs, claimRuns }: L
       return { bursts: [await measure('current', 'pods'), await measure('current', 'PVCs')], compared: [] };
     }
     const podPairs = await interleave(pairs, (version) => measure(version, 'pods'));
-    const slow = calibrateSlowCpu();
-    const slowPairs = await interleave(1, (version) => measure(version, 'pods', slow));
+    const slowPairs = await interleave(1, (version) => measure(version, 'pods', slowMillicores));
     const bursts: DeletionBurst[] = podPairs.flatMap(({ current, released }) => [current, released]);
     for (let run = 0; run < claimRuns; run += 1) bursts.push(await measure('current', 'PVCs'));
     // The release comes last, because the PVCs that it loses stay deleted.
     bursts.push(await measure('released', 'PVCs'));
     const compared: ComparedBurst[] = [
       { title: `${pods.length} deletions`, millicores: requested, pairs: podPairs },
-      { title: `${pods.length} deletions on a slow CPU`, millicores: slow, pairs: slowPairs },
+      { title: `${pods.length} deletions on a slow CPU`, millicores: slowMillicores, pairs: slowPairs },
     ];
     return { bursts, compared };
   });

@@ -1,24 +1,22 @@
-import { deletionReview } from '../reviews.ts';
-import { median } from '../statistics.ts';
+import { measureCost } from '../apiserver/drain.ts';
+import type { Installation } from '../apiserver/installation.ts';
+import { resumeBackgroundWork, stopBackgroundWork } from '../counters.ts';
+import { resetFleet, type Fleet } from './fleet.ts';
 
-/** The speed of the slow CPU, in copies of a review per second. At this speed, 0.8.0 times out among 20 evictions. */
-const SLOW_COPIES_PER_SECOND = 650;
-const SAMPLES = 15;
-const COPIES_PER_SAMPLE = 500;
+/** How long the slow CPU takes for one eviction with the latest release. At this speed, 0.8.0 times out among 20. */
+const SLOW_SECONDS_PER_EVICTION = 0.226;
+/** Spreads the measurement over several seconds, because the speed of a shared machine changes from one to the next. */
+const ROUNDS = 5;
 
 /**
- * Returns the limit in millicores with which this machine is as fast as the slow CPU. The measurement counts CPU time,
- * so other processes hardly change the result. It runs none of etcd-guard's code, which would get less CPU as it improves.
+ * Returns the limit in millicores with which this machine is as fast as the slow CPU. It measures real evictions, because
+ * a fixed computation doesn't predict what a review costs next to an API server. It runs the release, because this
+ * checkout would get more CPU if it became slower.
  */
-export function calibrateSlowCpu(): number {
-  const review = deletionReview({ name: 'etcd-0', app: 'etcd', dryRun: false }).toString();
-  const msPerCopy = median(Array.from({ length: SAMPLES }, () => measureMsPerCopy(review)));
-  return Math.round(SLOW_COPIES_PER_SECOND * msPerCopy);
-}
-
-function measureMsPerCopy(json: string): number {
-  const before = process.threadCpuUsage();
-  for (let count = 0; count < COPIES_PER_SAMPLE; count += 1) JSON.stringify(JSON.parse(json));
-  const { user, system } = process.threadCpuUsage(before);
-  return (user + system) / 1_000 / COPIES_PER_SAMPLE;
+export async function calibrateSlowCpu(installation: Installation, fleet: Fleet, release: string): Promise<number> {
+  await resetFleet(installation, fleet, release);
+  await stopBackgroundWork(installation.api, installation.replica);
+  const { processorMs } = await measureCost(installation, Array.from({ length: ROUNDS }, () => fleet.followers).flat());
+  await resumeBackgroundWork(installation.api, installation.replica);
+  return Math.round(processorMs / SLOW_SECONDS_PER_EVICTION);
 }

@@ -28,14 +28,14 @@ interface Scene {
 
 /** Sends bursts of deletions and of evictions for many etcd clusters to one replica. */
 export async function measureOverload(bench: Bench): Promise<PartResult> {
+  const fleets = await measureEvictions(bench);
   const bursts: DeletionBurst[] = [];
   const compared = [await measureRepeatedDeletions(bench)];
   for (const lengths of bench.options.lengths.deletionFleets) {
-    const measured = await measureDeletions(bench, lengths);
+    const measured = await measureDeletions(bench, lengths, fleets.slowMillicores);
     bursts.push(...measured.bursts);
     compared.push(...measured.compared);
   }
-  const fleets = await measureEvictions(bench);
   const evictions = report(fleets.results);
   const deletions = reportDeletions(bursts);
   const comparison = reportComparison([...fleets.compared, ...compared]);
@@ -49,13 +49,14 @@ export async function measureOverload(bench: Bench): Promise<PartResult> {
 
 /** Evicts a follower of each of many etcd clusters at once, in the default installation. */
 async function measureEvictions(bench: Bench) {
-  const { current } = await bench.getPrograms();
+  const { current, released } = await bench.getPrograms();
   const millicores = readCpuRequestMillicores();
   return Installation.use([], async (installation) => {
     const results: FleetResult[] = [];
     const compared: ComparedBurst[] = [];
     let fleet: Fleet | undefined;
-    for (const [index, { clusters, pairs: turns }] of bench.options.lengths.fleets.entries()) {
+    let slowMillicores: number | undefined;
+    for (const { clusters, pairs: turns } of bench.options.lengths.fleets) {
       bench.reportProgress(`${clusters} etcd clusters`);
       await (fleet === undefined ? installation.restartReplica(current) : resetFleet(installation, fleet, current));
       fleet = await growFleet(installation, clusters, fleet);
@@ -70,9 +71,16 @@ async function measureEvictions(bench: Bench) {
       const bursts = { current: pairs.map((pair) => pair.current), released: pairs.map((pair) => pair.released) };
       results.push({ clusters, restMillicores, ...bursts });
       compared.push({ title: `${clusters} evictions`, millicores, pairs });
-      compared.push(await (index === 0 ? compareOnSlowCpu(scene) : compareWithDistantApiServer(scene)));
+      if (slowMillicores === undefined) {
+        bench.reportProgress('calibrating the slow CPU');
+        slowMillicores = await calibrateSlowCpu(installation, fleet, released);
+        compared.push(await compareOnSlowCpu(scene, slowMillicores));
+      } else {
+        compared.push(await compareWithDistantApiServer(scene));
+      }
     }
-    return { results, compared };
+    if (slowMillicores === undefined) throw new Error('the slow CPU needs a fleet that is measured in pairs');
+    return { results, compared, slowMillicores };
   });
 }
 
@@ -83,8 +91,7 @@ async function measureRest({ replica }: Installation): Promise<number> {
   return (((await readProcessorMs(replica.process.pid)) - beforeMs) / CHECK_INTERVAL_MS) * 1_000;
 }
 
-async function compareOnSlowCpu(scene: Scene): Promise<ComparedBurst> {
-  const millicores = calibrateSlowCpu();
+async function compareOnSlowCpu(scene: Scene, millicores: number): Promise<ComparedBurst> {
   const pairs = await measurePairs(scene, scene.bench.options.lengths.overloadPairs, millicores);
   return { title: `${scene.fleet.followers.length} evictions on a slow CPU`, millicores, pairs, hasTarget: true };
 }
