@@ -18,6 +18,8 @@ const TIMEOUT_SECONDS = 6;
  * That leaves more than 3 s of them in the queue.
  */
 const QUEUE_LENGTH = 900;
+/** All at once would overflow the listen queue of 511, and some connections would fail on a loaded machine. */
+const CONNECTIONS_AT_ONCE = 150;
 const WAIT = { timeoutMs: 60_000 };
 
 describe('after a deletion was denied as Busy', () => {
@@ -67,16 +69,19 @@ describe('after a deletion was denied as Busy', () => {
     const keepDeleting = async (): Promise<void> => {
       while (!ended.signal.aborted) await replica.post(review, '?timeout=30s');
     };
-    const flood = Promise.all(Array.from({ length: QUEUE_LENGTH }, keepDeleting));
+    const flood: Promise<void>[] = [];
+    const haveArrived = async (): Promise<boolean> =>
+      Math.max(...Object.values(await replica.readSamples('etcdguard_admission_requests_in_flight'))) >
+      flood.length * 0.9;
     try {
-      const isFull = async (): Promise<boolean> =>
-        Math.max(...Object.values(await replica.readSamples('etcdguard_admission_requests_in_flight'))) >
-        QUEUE_LENGTH * 0.9;
-      await until('the queue is full', isFull, WAIT);
+      while (flood.length < QUEUE_LENGTH) {
+        flood.push(...Array.from({ length: CONNECTIONS_AT_ONCE }, keepDeleting));
+        await until(`${flood.length} deletions have arrived`, haveArrived, WAIT);
+      }
       return await action();
     } finally {
       ended.abort();
-      await flood;
+      await Promise.all(flood);
     }
   }
 
