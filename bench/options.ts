@@ -95,7 +95,8 @@ const QUICK: Lengths = {
   etcdsAtOnce: 1,
   scenariosMs: 0,
   repeatsMs: 0,
-  faultRounds: 1,
+  // The targets allow for the spread of the runs with a PDB, which fewer runs do not show.
+  faultRounds: 3,
   starvedRounds: 1,
   starts: 3,
   warmUpMs: 1_000,

@@ -11,6 +11,7 @@ import {
   formatDiscards,
 } from '../../bench/clients/summary.ts';
 import { judge } from '../../bench/clients/targets.ts';
+import { parseOptions } from '../../bench/options.ts';
 import { readPage } from '../harness/docs/pages.ts';
 
 const ZEROS = {
@@ -90,6 +91,11 @@ test.each([
     ]);
   },
 );
+
+test.each([[[]], [['--quick']]])('with the arguments %j, a lost node has enough runs to show their spread', (args) => {
+  const { etcdsAtOnce = 0, faultRounds = 0 } = parseOptions(args)?.lengths ?? {};
+  expect(etcdsAtOnce * faultRounds).toBeGreaterThanOrEqual(3);
+});
 
 test('the target is missed when there is no PDB run to compare with', () => {
   const runs = UNEVENTFUL_RUNS.filter(({ setting }) => setting !== 'PodDisruptionBudget');
