@@ -50,17 +50,12 @@ spec:
       expression: dyn(params)
     - name: annotations
       expression: variables.target.metadata.?annotations.orValue({})
-    # namespaceObject is null in a request for a namespace, so the next four variables apply only to the other kinds.
+    # namespaceObject is null in a request for a namespace, so the next two variables apply only to the other kinds.
     - name: isNamespaceTerminating
       expression: has(namespaceObject.metadata.deletionTimestamp)
-    - name: labels
-      expression: namespaceObject.metadata.?labels.orValue({})
-    # Must match the webhooks' namespaceSelector. The chart sets both from one value; with kustomize, patch both.
-    - name: isSelected
-      expression: >-
-        ('etcd-guard.io/protect' in variables.labels && variables.labels['etcd-guard.io/protect'] in ['enabled'])
+    # Must match the webhooks' namespaceSelector.
     - name: isReviewed
-      expression: variables.isSelected || variables.labels[?'etcd-guard.io/protect'].orValue('') == 'auto'
+      expression: namespaceObject.metadata.?labels[?'etcd-guard.io/protect'].orValue('') in ['enabled', 'auto']
     # If controllers don't use separate service accounts, they all run as system:kube-controller-manager.
     - name: isGarbageCollector
       expression: >-
@@ -255,17 +250,12 @@ spec:
       expression: dyn(params)
     - name: annotations
       expression: variables.target.metadata.?annotations.orValue({})
-    # namespaceObject is null in a request for a namespace, so the next four variables apply only to the other kinds.
+    # namespaceObject is null in a request for a namespace, so the next two variables apply only to the other kinds.
     - name: isNamespaceTerminating
       expression: has(namespaceObject.metadata.deletionTimestamp)
-    - name: labels
-      expression: namespaceObject.metadata.?labels.orValue({})
-    # Must match the webhooks' namespaceSelector. The chart sets both from one value; with kustomize, patch both.
-    - name: isSelected
-      expression: >-
-        ('etcd-guard.io/protect' in variables.labels && variables.labels['etcd-guard.io/protect'] in ['enabled'])
+    # Must match the webhooks' namespaceSelector.
     - name: isReviewed
-      expression: variables.isSelected || variables.labels[?'etcd-guard.io/protect'].orValue('') == 'auto'
+      expression: namespaceObject.metadata.?labels[?'etcd-guard.io/protect'].orValue('') in ['enabled', 'auto']
     # If controllers don't use separate service accounts, they all run as system:kube-controller-manager.
     - name: isGarbageCollector
       expression: >-

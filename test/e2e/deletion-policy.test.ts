@@ -1,10 +1,8 @@
 import { execa } from 'execa';
-import { delimiter, dirname, join } from 'node:path';
+import { delimiter, dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CHART } from '../../scripts/chart/files.ts';
 import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
 import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../src/decision/rules/break-glass.ts';
-import { parseObjects, findOnly, ROOT } from '../deploy/manifests.ts';
 import { installChart, NO_DELETION_PROTECTION } from '../harness/installations/auto-protected.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
@@ -475,34 +473,6 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     expect(await readCheck()).toEqual({});
   });
 
-  test("follows the chart's namespaceSelector", async () => {
-    const namespaceSelector = {
-      matchLabels: { [LABEL]: null, tier: 'data' },
-      matchExpressions: [
-        { key: 'env', operator: 'NotIn', values: ['test', 'demo'] },
-        { key: 'team', operator: 'Exists' },
-        { key: 'legacy', operator: 'DoesNotExist' },
-      ],
-    };
-    const args = ['template', join(ROOT, CHART), '--kube-version=1.30.0', '--values=-'];
-    const input = JSON.stringify({ namespaceSelector });
-    const { stdout } = await execa(await findHelmBinary(), args, { input });
-    await api.apply(findOnly(parseObjects(stdout), 'ValidatingAdmissionPolicy', POLICY));
-    const selected = { tier: 'data', team: 'a' };
-    for (const [labels, kinds] of [
-      [{ [LABEL]: 'enabled' }, KINDS],
-      [selected, NOT_THE_CLAIM],
-      [{ [LABEL]: 'auto' }, NOT_THE_CLAIM],
-      [{ ...selected, tier: 'web' }, KINDS],
-      [{ ...selected, env: 'demo' }, KINDS],
-      [{ ...selected, legacy: '' }, KINDS],
-      [{ tier: 'data' }, KINDS],
-    ] as const) {
-      const etcd = await createEtcd({ labels, status: LEADS });
-      await expect.poll(() => listRefused(etcd), POLL).toEqual(kinds);
-    }
-  });
-
   test('stays through the off switch, and ends with helm uninstall', async () => {
     const etcd = await createEtcd();
     await expectRefused(etcd);
@@ -511,8 +481,6 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     await expect(api.admin.get(`${ADMISSION}/validatingadmissionpolicybindings/${POLICY}`)).resolves.toBeDefined();
     expect(await listRefused(etcd)).toEqual(KINDS);
 
-    // Helm would report a conflict with what the test above has changed.
-    await api.admin.delete(`${ADMISSION}/validatingadmissionpolicies/${POLICY}`);
     await installChart(api, [NO_DELETION_PROTECTION, 'crds.keep=false']);
     await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
     await expect.poll(() => tryDelete(etcd.namespace), POLL).not.toBe('');

@@ -37,17 +37,12 @@ variables:
     expression: dyn(params)
   - name: annotations
     expression: variables.target.metadata.?annotations.orValue({})
-  # namespaceObject is null in a request for a namespace, so the next four variables apply only to the other kinds.
+  # namespaceObject is null in a request for a namespace, so the next two variables apply only to the other kinds.
   - name: isNamespaceTerminating
     expression: has(namespaceObject.metadata.deletionTimestamp)
-  - name: labels
-    expression: namespaceObject.metadata.?labels.orValue({})
-  # Must match the webhooks' namespaceSelector. The chart sets both from one value; with kustomize, patch both.
-  - name: isSelected
-    expression: >-
-      {{ include "etcd-guard.isSelected" . }}
+  # Must match the webhooks' namespaceSelector.
   - name: isReviewed
-    expression: variables.isSelected || variables.labels[?'etcd-guard.io/protect'].orValue('') == 'auto'
+    expression: namespaceObject.metadata.?labels[?'etcd-guard.io/protect'].orValue('') in ['enabled', 'auto']
   # If controllers don't use separate service accounts, they all run as system:kube-controller-manager.
   - name: isGarbageCollector
     expression: >-
@@ -199,17 +194,4 @@ validations:
       ' --overwrite etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until="$(TZ=UTC-0:15 date +%FT%TZ)"' +
       ' ; to delete all data, first ' + variables.lift
       {{- end }}
-{{- end }}
-
-{{- /* The value namespaceSelector in CEL. */}}
-{{- define "etcd-guard.isSelected" -}}
-{{- $tests := list }}
-{{- range include "etcd-guard.selectorExpressions" . | fromYamlArray }}
-{{- $test := printf "'%s' in variables.labels" .key }}
-{{- if .values }}
-{{- $test = printf "%s && variables.labels['%s'] in ['%s']" $test .key (join "', '" .values) }}
-{{- end }}
-{{- $tests = append $tests (printf (has .operator (list "In" "Exists") | ternary "(%s)" "!(%s)") $test) }}
-{{- end }}
-{{- join " && " $tests | default "true" }}
 {{- end }}
