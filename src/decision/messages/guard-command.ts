@@ -11,6 +11,14 @@ export function formatGuardCommand(args: string, guard: Pick<Guard, 'podsFrom'> 
   return `${inPod ? 'kubectl exec -n etcd-guard deploy/etcd-guard -- ' : ''}etcd-guard ${args}`;
 }
 
+/**
+ * Returns advice to protect an etcd cluster with `init` on the user's machine, as a lower-case clause that ends with the
+ * command. In etcd-guard's pod, `init` can't read Secrets, and has to guess which client certificate etcd accepts.
+ */
+export function describeLocalInit({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
+  return `install etcd-guard on your own machine (docs/reference/command-line.md#install), where it can read the Secrets, and run: kubectl etcd-guard init ${name} -n ${namespace} | kubectl apply -f -`;
+}
+
 /** Returns the command that suspends an EtcdGuard, so that its cluster can be shut down. */
 export function formatSuspendCommand({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
   return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;
