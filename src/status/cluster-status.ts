@@ -47,7 +47,7 @@ type NullWhereUnknown<T> = {
 };
 
 /** One entry of an EtcdGuard's `status.members`: a member, or a pod that matches no member. */
-export type ObservedMember = NullWhereUnknown<MemberStatus>;
+export type ObservedMember = NullWhereUnknown<Omit<MemberStatus, 'dataAtRisk'>> & Pick<MemberStatus, 'dataAtRisk'>;
 
 /** The condition types in stored order. Clients might rely on the positions of the first three. */
 const CONDITION_TYPES = [
@@ -314,6 +314,7 @@ function toMemberStatus(member: MemberView, isLeading: boolean): ObservedMember 
     role: isLeading ? 'Leader' : nonLeaderRole,
     health: member.health,
     lag: member.lag === null ? null : Number(member.lag),
+    ...(member.dataAtRisk !== null && { dataAtRisk: true }),
   };
 }
 

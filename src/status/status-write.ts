@@ -12,7 +12,7 @@ import {
   type MemberStatus,
 } from '../kubernetes/guards/guard-resource.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import { parseVolumeRecords, type VolumeRecords } from '../kubernetes/guards/volume-records.ts';
+import { parseStoredRecords, type StoredRecords } from '../kubernetes/guards/volume-records.ts';
 import { parseTrialRecord, type TrialRecord } from '../kubernetes/guards/trial-record.ts';
 import type { ClusterStatus } from './cluster-status.ts';
 import { toSingleLine, truncateLine } from '../text/sanitize.ts';
@@ -26,7 +26,7 @@ interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'storedStatus'> {
    * The value to store in `status.volumes`. A change of a claim's record causes a write by itself, except for its raft
    * index, which changes all the time.
    */
-  readonly volumes: VolumeRecords;
+  readonly volumes: StoredRecords;
   /** The value to store in `status.trial`. Without one, the stored value is kept. */
   readonly trial?: TrialRecord | null;
   /** If true, a change in condition messages alone does not cause a write. */
@@ -60,7 +60,7 @@ export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
   const unchanged =
     isDeepStrictEqual(toComparable(previous, update), toComparable(next, update)) &&
     Object.keys(activeEntries).length === Object.keys(entries).length &&
-    isDeepStrictEqual(toComparableClaims(parseVolumeRecords(object)), toComparableClaims(update.volumes));
+    isDeepStrictEqual(toComparableClaims(parseStoredRecords(object)), toComparableClaims(update.volumes));
   const nowMs = Date.parse(update.status.lastCheckTime);
   const isDue = needsStatusRefresh(previous.lastCheckTime, nowMs, update.maxStatusAgeMs) || isTrialDue(update);
   if (unchanged && !isDue) return null;
@@ -77,7 +77,7 @@ function isTrialDue({ object, trial = null }: StatusUpdate): boolean {
   return !isDeepStrictEqual({ ...parseTrialRecord(object), renewTime: null }, { ...trial, renewTime: null });
 }
 
-function toComparableClaims(records: VolumeRecords): unknown {
+function toComparableClaims(records: StoredRecords): unknown {
   const claims = Object.entries(records).filter(([, { claim }]) => claim !== undefined);
   return new Map(claims.map(([uid, record]) => [uid, { ...record, raftIndex: null }]));
 }

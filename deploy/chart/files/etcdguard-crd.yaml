@@ -644,6 +644,12 @@ spec:
                           How many raft entries the member is behind the most advanced voter. Absent if
                           unknown.
                         minimum: 0
+                      dataAtRisk:
+                        type: boolean
+                        description: >-
+                          True if the member may lose its data with its pod, for example because its PVC is
+                          being deleted or can't be read. Before another PVC is deleted, such a member
+                          counts neither for the quorum nor as a copy of the data.
                 disruptedPods:
                   type: object
                   description: >-
@@ -690,8 +696,9 @@ spec:
                   description: >-
                     What each volume held when its pod last responded. The key is the uid of the PVC, or of
                     the pod if it has no PVC. etcd-guard denies the deletion of a volume's data while the
-                    other voters have another cluster id or a lower raft index. Updated with the rest of the
-                    status.
+                    other voters have another cluster id or a lower raft index. An entry has no member,
+                    clusterId or raftIndex if its pod was Ready, but has never responded. Updated with the
+                    rest of the status.
                   additionalProperties:
                     type: object
                     properties:
@@ -726,11 +733,14 @@ spec:
                         description: The uids of deleted custom resources that own the PVC.
                         items:
                           type: string
+                      spare:
+                        type: boolean
+                        description: >-
+                          Only in an entry without member. True while no Ready pod uses the PVC, most pods
+                          are Ready on PVCs that stay, and those are most of the recorded PVCs. Deletion
+                          protection then allows deleting the PVC.
                     required:
-                      - clusterId
-                      - member
                       - pod
-                      - raftIndex
                 lastCheckTime:
                   type: string
                   format: date-time

@@ -3,7 +3,7 @@ import { claimsIn } from '../../kubernetes/api/resources.ts';
 import { isClaimOwner } from '../../kubernetes/guards/auto-made.ts';
 import { listRecordedClaims } from '../../kubernetes/guards/deletion-protection.ts';
 import { getRawStatus } from '../../kubernetes/guards/guard-resource.ts';
-import { parseVolumeRecords } from '../../kubernetes/guards/volume-records.ts';
+import { parseStoredRecords } from '../../kubernetes/guards/volume-records.ts';
 import type { OwnerReference } from '../../objects/metadata.ts';
 import { isOwnedBy } from './found-etcd.ts';
 
@@ -45,7 +45,7 @@ export async function dropDeletedClaims(
     );
   const deleted = (await Promise.all(checks)).flat();
   if (deleted.length === 0) return guard;
-  const records = Object.entries(parseVolumeRecords(guard)).filter(([uid]) => !deleted.includes(uid));
+  const records = Object.entries(parseStoredRecords(guard)).filter(([uid]) => !deleted.includes(uid));
   return { ...guard, status: { ...getRawStatus(guard), volumes: Object.fromEntries(records) } };
 }
 

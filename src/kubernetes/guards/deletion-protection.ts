@@ -6,7 +6,7 @@ import { compareNames } from '../../text/compare-names.ts';
 import { toRecord } from '../../text/json.ts';
 import type { KubernetesObject } from '../api/api.ts';
 import type { GuardSpec } from './guard-resource.ts';
-import { parseVolumeRecords } from './volume-records.ts';
+import { parseStoredRecords, parseVolumeRecords, type StoredRecords } from './volume-records.ts';
 
 /** A PersistentVolumeClaim in an EtcdGuard's `status.volumes`. */
 export interface RecordedClaim {
@@ -18,7 +18,11 @@ export interface RecordedClaim {
 
 /** Returns the claims in `status.volumes`, sorted by name. */
 export function listRecordedClaims(guard: unknown): readonly RecordedClaim[] {
-  return Object.entries(parseVolumeRecords(guard))
+  return listClaims(parseStoredRecords(guard));
+}
+
+function listClaims(records: StoredRecords): readonly RecordedClaim[] {
+  return Object.entries(records)
     .flatMap(([uid, { claim, pod }]) => (claim === undefined ? [] : [{ name: claim, uid, pod }]))
     .toSorted((a, b) => compareNames(a.name, b.name));
 }
@@ -37,6 +41,11 @@ export function hasDeletionProtection(guard: unknown): boolean {
 /** Returns the claims that the guard's deletion protection keeps. */
 export function listProtectedClaims(guard: unknown): readonly RecordedClaim[] {
   return hasDeletionProtection(guard) ? listRecordedClaims(guard) : [];
+}
+
+/** Returns the protected claims whose members have answered. The admission policy alone decides on the others. */
+export function listReviewedClaims(guard: unknown): readonly RecordedClaim[] {
+  return hasDeletionProtection(guard) ? listClaims(parseVolumeRecords(guard)) : [];
 }
 
 /** True if the guard's deletion protection refuses this claim to the garbage collector, also while etcd-guard is down. */

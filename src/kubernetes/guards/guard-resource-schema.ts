@@ -165,6 +165,7 @@ const memberStatus = z.object({
   role: z.enum(['Leader', 'Follower', 'Learner']).optional(),
   health: z.enum(['Healthy', 'Unhealthy', 'Unknown']),
   lag: count.optional(),
+  dataAtRisk: z.boolean().optional(),
 });
 
 /** The fields of `status` that describe the cluster: all except `disruptedPods`, `volumes` and `trial`. */
@@ -231,20 +232,33 @@ export const ledgerSchema = z.record(
   }),
 );
 
+/** The entry of `status.volumes` for a volume whose member has answered. */
+export const volumeRecordSchema = z.object({
+  pod: z.string(),
+  claim: objectName.optional(),
+  member: hexId,
+  clusterId: z.string().max(16),
+  // A uint64 does not fit into a JSON number.
+  raftIndex: z.string().regex(/^[0-9]{1,20}$/),
+  removed: z.boolean().optional(),
+  deletedOwners: z.array(z.string()).optional(),
+});
+
+/** The entry of `status.volumes` for a claim whose member has never answered. */
+export const claimOnlyRecordSchema = z.object({
+  pod: z.string(),
+  claim: objectName,
+  member: z.never().optional(),
+  spare: z.boolean().optional(),
+});
+
 /**
- * `status.volumes`: the last recorded state of each member's data. The key is the uid of the claim, or of the pod if
- * its data is not known to be on a claim.
+ * `status.volumes` as the CRD describes it, with the fields of both kinds of entry. The key is the uid of the claim, or
+ * of the pod if its data is not known to be on a claim.
  */
 export const volumeRecordsSchema = z.record(
   z.string(),
-  z.object({
-    pod: z.string(),
-    claim: objectName.optional(),
-    member: hexId,
-    clusterId: z.string().max(16),
-    // A uint64 does not fit into a JSON number.
-    raftIndex: z.string().regex(/^[0-9]{1,20}$/),
-    removed: z.boolean().optional(),
-    deletedOwners: z.array(z.string()).optional(),
-  }),
+  volumeRecordSchema
+    .partial({ member: true, clusterId: true, raftIndex: true })
+    .extend({ spare: claimOnlyRecordSchema.shape.spare }),
 );

@@ -7,30 +7,55 @@ import { getClaimNames } from '../members/claims.ts';
 import { getMemberPort, type LivePod } from '../members/live-pod.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 import type { EtcdGuard } from './guard-resource.ts';
-import { volumeRecordsSchema } from './guard-resource-schema.ts';
+import { claimOnlyRecordSchema, volumeRecordSchema } from './guard-resource-schema.ts';
 
 /**
  * An entry of `status.volumes`: the member id, cluster id and raft index last reported by the member that uses the
  * volume.
  */
-export type VolumeRecord = Readonly<z.output<typeof volumeRecordsSchema.valueType>>;
+export type VolumeRecord = Readonly<z.output<typeof volumeRecordSchema>>;
+
+/**
+ * An entry of `status.volumes` for a claim whose member has never answered. No review can judge such a claim, so the
+ * admission policy alone decides on it.
+ */
+export type ClaimOnlyRecord = Readonly<z.output<typeof claimOnlyRecordSchema>>;
 
 /**
  * An EtcdGuard's `status.volumes`. The key is the uid of the PersistentVolumeClaim, or the uid of the pod if the pod's
  * data is not known to be on a claim.
  */
+export type StoredRecords = Readonly<Record<string, VolumeRecord | ClaimOnlyRecord>>;
+
+/** The entries of `status.volumes` whose members have answered. */
 export type VolumeRecords = Readonly<Record<string, VolumeRecord>>;
+
+const storedRecordSchema = z.union([volumeRecordSchema, claimOnlyRecordSchema]);
 
 const guardWithVolumes = z.object({
   status: z.object({ volumes: z.record(z.string(), z.unknown()) }),
 });
 
 /** Parses `status.volumes`, even of an invalid EtcdGuard. Skips malformed entries. A status may lack the field. */
+export function parseStoredRecords(guard: unknown): StoredRecords {
+  return parseEntries(guard, storedRecordSchema);
+}
+
+/** Like `parseStoredRecords`, but returns only the entries whose members have answered. Reviews use no others. */
 export function parseVolumeRecords(guard: unknown): VolumeRecords {
+  return parseEntries(guard, volumeRecordSchema);
+}
+
+/** Like `parseStoredRecords`, but returns only the entries whose members have never answered. */
+export function parseClaimOnlyRecords(guard: unknown): Readonly<Record<string, ClaimOnlyRecord>> {
+  return parseEntries(guard, claimOnlyRecordSchema);
+}
+
+function parseEntries<T>(guard: unknown, schema: z.ZodType<T>): Readonly<Record<string, T>> {
   const entries = Object.entries(guardWithVolumes.safeParse(guard).data?.status.volumes ?? {});
   return Object.fromEntries(
     entries.flatMap(([uid, entry]) => {
-      const record = volumeRecordsSchema.valueType.safeParse(entry).data;
+      const record = schema.safeParse(entry).data;
       return record === undefined ? [] : [[uid, record]];
     }),
   );
