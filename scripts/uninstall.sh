@@ -120,9 +120,9 @@ remove 'the cluster-wide permissions' clusterrolebinding,clusterrole --ignore-no
   etcd-guard etcd-guard-certificate etcd-guard-view etcd-guard-edit etcd-guard-role-labels etcd-guard-injection \
   etcd-guard-locks etcd-guard-locks-webhook etcd-guard-auto-protect etcd-guard-auto-protect-secrets
 
-# These policies limit auto-protect's permissions, so they go after those.
+# These policies limit etcd-guard's permissions, so they go after those.
 for type in validatingadmissionpolicybinding validatingadmissionpolicy; do
-  remove "the $type" "$type" auto-protect-{namespaces,guards}.etcd-guard.io --ignore-not-found
+  remove "the $type" "$type" {auto-protect-namespaces,auto-protect-guards,ca-bundle}.etcd-guard.io --ignore-not-found
 done
 
 if [ -z "$keep_guards" ]; then

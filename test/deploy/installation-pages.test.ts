@@ -19,6 +19,7 @@ describe('the off switch', () => {
       new Set([
         'auto-protect-namespaces.etcd-guard.io',
         'auto-protect-guards.etcd-guard.io',
+        'ca-bundle.etcd-guard.io',
         'deletion-protection.etcd-guard.io',
         'deletion-protection-or-missing-crd.etcd-guard.io',
       ]),

@@ -154,10 +154,9 @@ metadata:
   name: etcd-guard-certificate
   {{- include "etcd-guard.metadata" . | nindent 2 }}
 rules:
-  # get: check that the caBundle matches etcd-guard's certificate, and read the namespaceSelector for the status of
-  # EtcdGuards. Without this permission, etcd-guard assumes the default selector.
+  # get: check that the caBundle matches etcd-guard's certificate, and read the webhooks for the status of EtcdGuards.
   # list, watch: notice at once if the caBundle is cleared.
-  # patch: write the caBundle.
+  # patch: write the caBundle. The policy ca-bundle.etcd-guard.io denies any other change.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations]
     resourceNames: [etcd-guard]
@@ -210,3 +209,51 @@ subjects:
   - kind: ServiceAccount
     name: etcd-guard
     namespace: etcd-guard
+---
+# RBAC can't restrict a patch to one field. Without this policy, etcd-guard's service account could change its webhooks so
+# that they receive or deny any other request. Locks and injection grant that permission too, with any certificate.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: ca-bundle.etcd-guard.io
+  {{- include "etcd-guard.metadata" . | nindent 2 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [admissionregistration.k8s.io]
+        apiVersions: ['*']
+        operations: [UPDATE]
+        resources: [validatingwebhookconfigurations, mutatingwebhookconfigurations]
+  matchConditions:
+    - name: by-etcd-guard
+      expression: request.userInfo.username == 'system:serviceaccount:etcd-guard:etcd-guard'
+  variables:
+    - name: before
+      expression: dyn(oldObject).?webhooks.orValue([])
+    - name: after
+      expression: dyn(object).?webhooks.orValue([])
+    # The API server itself changes the two fields that are left out.
+    - name: keepsMetadata
+      expression: >-
+        [dyn(oldObject.metadata), dyn(object.metadata)].all(fields, fields.all(key, key in ['generation', 'managedFields'] ||
+        dyn(oldObject.metadata)[?key] == dyn(object.metadata)[?key]))
+  validations:
+    # Each key is compared, so that the policy also covers the fields of later Kubernetes versions.
+    - expression: >-
+        variables.keepsMetadata &&
+        variables.after.map(webhook, webhook.name) == variables.before.map(webhook, webhook.name) &&
+        variables.after.all(now, variables.before.all(was, was.name != now.name || [was, now].all(webhook,
+        webhook.all(key, key == 'clientConfig' || was[?key] == now[?key]) &&
+        webhook.clientConfig.all(key, key == 'caBundle' || was.clientConfig[?key] == now.clientConfig[?key]))))
+      reason: Forbidden
+      message: etcd-guard may only change the caBundle of its webhooks.
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: ca-bundle.etcd-guard.io
+  {{- include "etcd-guard.metadata" . | nindent 2 }}
+spec:
+  policyName: ca-bundle.etcd-guard.io
+  validationActions: [Deny]
