@@ -2,6 +2,12 @@
 # policy with `Ignore`. Read docs/install/audit-mode.md before you switch from `enforce` to `audit`.
 mode: enforce
 
+# What happens in protected namespaces while no replica responds in time. `FailForEtcd` denies deletions of etcd's pods
+# and PVCs, and evictions, except those of Deployments' and CronJobs' pods. `Fail` denies all evictions and PVC deletions,
+# and makes no exception for break-glass or lost nodes. `Ignore` allows everything without a check, so etcd can lose its
+# quorum and its data. See docs/operate/guard-down.md.
+failurePolicy: FailForEtcd
+
 autoProtect:
   # Creates an EtcdGuard for each unprotected etcd cluster that a StatefulSet or an operator runs, and labels its
   # namespace. If you turn this off later, those EtcdGuards stay active.
@@ -9,12 +15,6 @@ autoProtect:
   # Lets etcd-guard read the Secrets of all namespaces, so that auto-protect can protect etcd clusters that require a
   # client certificate or a password.
   secrets: false
-  # What happens while no replica responds in time, in namespaces that auto-protect has labelled. `Ignore` allows
-  # deletions and evictions without a check. `FailForEtcd` denies the deletion of etcd's running pods, the eviction of
-  # a pod whose name contains `etcd` or ends in an ordinal, and the deletion of a PVC with `etcd` in its name or in a
-  # label's value. `Fail` also denies other evictions and PVC deletions. For PVCs, this value also applies in namespaces
-  # that you have labelled yourself.
-  failurePolicy: FailForEtcd
   # Deletion protection in the EtcdGuards that auto-protect manages. Their PVCs and namespaces can be deleted only after
   # you turn deletion protection off. Turn this off where automation deletes etcd clusters. Your own EtcdGuards have
   # deletion protection unless they set `policy.deletionProtection: false`, whatever this value is.
@@ -33,8 +33,7 @@ image:
 # Pull secrets for the registry, such as `[{name: registry}]`.
 imagePullSecrets: []
 
-# Number of replicas. While no replica responds, `webhook.failurePolicy` and `autoProtect.failurePolicy` decide what
-# happens to deletions.
+# Number of replicas. While no replica responds, `failurePolicy` decides what happens to deletions.
 replicaCount: 2
 
 # Resource requests and limits. The Node.js heap size follows the memory limit.
@@ -62,13 +61,6 @@ tolerations: []
 affinity: {}
 
 webhook:
-  # What happens to deletions while no replica responds, in namespaces that you have labelled yourself. `Fail` denies
-  # them for pods, and leaves PVCs to `autoProtect.failurePolicy`. `Ignore` allows them without a check, also for PVCs.
-  # In namespaces that auto-protect has labelled, only `autoProtect.failurePolicy` applies.
-  failurePolicy: Fail
-  # Like `webhook.failurePolicy`, but only for evictions. With `Ignore`, only PodDisruptionBudgets limit evictions while
-  # no replica responds.
-  evictionFailurePolicy: Fail
   # How long the API server waits for a response from the webhook.
   timeoutSeconds: 10
   # The port on which the pods serve the webhook, unless `hostNetwork.enabled` is set. Control planes of private GKE
@@ -77,12 +69,6 @@ webhook:
   # Calls the webhook only for pods that look like etcd, so that other pods can be deleted while no replica responds.
   # While this is on, Helm refuses to upgrade if it finds a protected pod that does not look like etcd.
   etcdOnly: true
-
-# Selects the protected namespaces. `etcd-guard init` sets the default label. To select only by other labels, set the
-# default label to null.
-namespaceSelector:
-  matchLabels:
-    etcd-guard.io/protect: enabled
 
 certificate:
   # Who issues and renews the serving certificate: `self` (etcd-guard), `cert-manager`, or `secret` (you).

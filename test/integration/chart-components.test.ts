@@ -21,10 +21,9 @@ const VALUES: Readonly<Record<string, string>> = {
   'client-certificate': 'clientCertificate.enabled=true',
   'control-plane': 'controlPlane.enabled=true',
   dashboard: 'dashboard.enabled=true',
-  'evictions-by-budget': 'webhook.evictionFailurePolicy=Ignore',
   'exclusive-locks': 'exclusiveLocks.enabled=true',
-  'failure-policy-fail': 'autoProtect.failurePolicy=Fail',
-  'failure-policy-ignore': 'autoProtect.failurePolicy=Ignore',
+  'fail-open': 'failurePolicy=Ignore',
+  'failure-policy-fail': 'failurePolicy=Fail',
   'flow-control': 'flowControl.enabled=true',
   'given-certificate': 'certificate.source=secret',
   hibernation: 'hibernation.enabled=true',
@@ -45,7 +44,7 @@ const VALUES: Readonly<Record<string, string>> = {
 const BASES = {
   '.': [],
   'overlays/webhook/cert-manager': ['certificate.source=cert-manager'],
-  'overlays/webhook/fail-open': ['webhook.failurePolicy=Ignore', 'autoProtect.failurePolicy=Ignore'],
+  'overlays/webhook/fail-open': ['failurePolicy=Ignore'],
 } as const;
 
 /** The labels and annotations that only Helm or only kustomize needs. */
@@ -57,7 +56,7 @@ const TOOL_KEYS = new Set([
 ]);
 
 /** Lists whose order has no effect, and depends on the order of the components. */
-const UNORDERED = new Set(['volumes', 'volumeMounts', 'webhooks']);
+const UNORDERED = new Set(['volumes', 'volumeMounts', 'matchConditions']);
 
 function normalize(objects: Objects): unknown {
   return JSON.parse(JSON.stringify(objects), (key, value: unknown) => {
@@ -118,22 +117,18 @@ describe('kustomize renders the same as the chart', () => {
   test.each(COMPONENTS)('with the component %s', (name) => expectSameAsChart([name]));
 
   describe.each([
-    ['FailForEtcd', listAllBut('audit-mode', 'failure-policy-fail', 'failure-policy-ignore')],
-    ['Fail', listAllBut('audit-mode', 'failure-policy-ignore')],
+    ['FailForEtcd', listAllBut('audit-mode', 'failure-policy-fail', 'fail-open')],
+    ['Fail', listAllBut('audit-mode', 'fail-open')],
     ['Ignore', listAllBut('audit-mode', 'failure-policy-fail')],
-    ['audit mode', listAllBut('failure-policy-ignore')],
+    ['audit mode', listAllBut('fail-open')],
   ])('with all components, for %s', (_policy, components) => {
     // Between them, these two orders have each component before and after every other.
     test('in alphabetical order', () => expectSameAsChart(components));
     test('in reverse order', () => expectSameAsChart(putInOrder(components.toReversed())));
   });
 
-  test.each([
-    [['restarts', 'evictions-by-budget']],
-    [['restarts', 'failure-policy-fail']],
-    [['failure-policy-fail', 'restarts']],
-    [['failure-policy-ignore']],
-  ])('for the overlay fail-open with %j', (components) => expectSameAsChart(components, 'overlays/webhook/fail-open'));
+  test('for the overlay fail-open with the component failure-policy-fail', () =>
+    expectSameAsChart(['failure-policy-fail'], 'overlays/webhook/fail-open'));
 
   test.each([[['exclusive-locks', 'injection']], [['injection', 'exclusive-locks', 'audit-mode']]])(
     'for the overlay cert-manager with %j, whose webhooks need its CA too',

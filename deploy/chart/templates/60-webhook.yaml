@@ -1,15 +1,12 @@
 {{- /*
 A failurePolicy applies to a whole webhook, so each webhook for pods and PVCs has a second half, other-*. Its condition
 is the negation of the first half's, so that each request is reviewed once. The components of deploy/webhook find the
-first eleven webhooks by their position.
+webhooks by their position.
 */}}
-{{- $isAudit := eq .Values.mode "audit" }}
-{{- $manual := $isAudit | ternary "Ignore" .Values.webhook.failurePolicy }}
-{{- $auto := $isAudit | ternary "Ignore" .Values.autoProtect.failurePolicy }}
-{{- $evictsByBudget := eq .Values.webhook.evictionFailurePolicy "Ignore" }}
+{{- $policy := eq .Values.mode "audit" | ternary "Ignore" .Values.failurePolicy }}
+{{- $forEtcd := eq $policy "Ignore" | ternary "Ignore" "Fail" }}
+{{- $forOthers := eq $policy "Fail" | ternary "Fail" "Ignore" }}
 
-{{- $healing := include "etcd-guard.condition" (list "healing" "etcd-guard.cel.healing") }}
-{{- $notHealing := include "etcd-guard.negatedCondition" (list "not-healing" "etcd-guard.cel.healing") }}
 {{- $etcdPod := include "etcd-guard.condition" (list "waits-for-guard" "etcd-guard.cel.podWaitsForGuard") }}
 {{- $otherPod := include "etcd-guard.negatedCondition" (list "need-not-wait-for-guard" "etcd-guard.cel.podWaitsForGuard") }}
 {{- $etcdClaim := include "etcd-guard.condition" (list "waits-for-guard" "etcd-guard.cel.claimWaitsForGuard") }}
@@ -26,28 +23,22 @@ metadata:
     {{- include "etcd-guard.labels" . | nindent 4 }}
   {{- include "etcd-guard.webhookAnnotations" . | nindent 2 }}
 webhooks:
-  # Deletions and evictions of pods in namespaces that you have labelled, unless Kubernetes is moving a pod with a PVC.
+  # Deletions and evictions of etcd's pods.
   - name: pods.etcd-guard.io
-    failurePolicy: {{ $manual }}
-    {{- include "etcd-guard.enabledNamespaces" . | nindent 4 }}
-    {{- include "etcd-guard.podWebhook" . | nindent 4 }}
-    rules:
-      {{- include "etcd-guard.deletionRule" . | nindent 6 }}
-      {{- if not $evictsByBudget }}
-      {{- include "etcd-guard.evictionRule" . | nindent 6 }}
-      {{- end }}
-    {{- include "etcd-guard.podConditions" (list . $notHealing) | nindent 4 }}
+    failurePolicy: {{ $forEtcd }}
+    {{- include "etcd-guard.protectedNamespaces" . | nindent 4 }}
+    {{- include "etcd-guard.podWebhook" (list . $etcdPod) | nindent 4 }}
 
   # StatefulSet changes that delete several pods at once. They can fail open, because each pod is still checked.
   - name: statefulsets.etcd-guard.io
     failurePolicy: Ignore
-    {{- include "etcd-guard.enabledNamespaces" . | nindent 4 }}
+    {{- include "etcd-guard.protectedNamespaces" . | nindent 4 }}
     {{- include "etcd-guard.statefulSetWebhook" . | nindent 4 }}
 
   # Deletions of etcd's PVCs.
   - name: claims.etcd-guard.io
-    failurePolicy: {{ eq $auto "Ignore" | ternary "Ignore" $manual }}
-    {{- include "etcd-guard.enabledNamespaces" . | nindent 4 }}
+    failurePolicy: {{ $forEtcd }}
+    {{- include "etcd-guard.protectedNamespaces" . | nindent 4 }}
     {{- include "etcd-guard.claimWebhook" . | nindent 4 }}
     matchConditions:
       {{- $etcdClaim | nindent 6 }}
@@ -67,84 +58,15 @@ webhooks:
         resources: [etcdguards, exclusivelocks]
         scope: Namespaced
 
-  # The webhooks for pods, StatefulSets and PVCs again, for namespaces that auto-protect has labelled. Their owners did
-  # not ask for protection, so by default only the requests about etcd fail closed.
-  - name: pods.auto.etcd-guard.io
-    failurePolicy: {{ eq $auto "Ignore" | ternary "Ignore" "Fail" }}
-    {{- include "etcd-guard.autoNamespaces" . | nindent 4 }}
-    {{- include "etcd-guard.podWebhook" . | nindent 4 }}
-    rules:
-      {{- include "etcd-guard.deletionRule" . | nindent 6 }}
-      {{- include "etcd-guard.evictionRule" . | nindent 6 }}
-    {{- include "etcd-guard.podConditions" (list . $etcdPod) | nindent 4 }}
-
-  - name: statefulsets.auto.etcd-guard.io
-    failurePolicy: Ignore
-    {{- include "etcd-guard.autoNamespaces" . | nindent 4 }}
-    {{- include "etcd-guard.statefulSetWebhook" . | nindent 4 }}
-
-  - name: claims.auto.etcd-guard.io
-    failurePolicy: {{ eq $auto "Ignore" | ternary "Ignore" "Fail" }}
-    {{- include "etcd-guard.autoNamespaces" . | nindent 4 }}
-    {{- include "etcd-guard.claimWebhook" . | nindent 4 }}
-    matchConditions:
-      {{- $etcdClaim | nindent 6 }}
-
   # The requests about pods and PVCs that the webhooks above leave out. By default, they fail open.
-  - name: other-pods.auto.etcd-guard.io
-    failurePolicy: {{ eq $auto "Fail" | ternary "Fail" "Ignore" }}
-    {{- include "etcd-guard.autoNamespaces" . | nindent 4 }}
-    {{- include "etcd-guard.podWebhook" . | nindent 4 }}
-    rules:
-      {{- include "etcd-guard.deletionRule" . | nindent 6 }}
-      {{- include "etcd-guard.evictionRule" . | nindent 6 }}
-    {{- include "etcd-guard.podConditions" (list . $otherPod) | nindent 4 }}
-
-  - name: other-claims.auto.etcd-guard.io
-    failurePolicy: {{ eq $auto "Fail" | ternary "Fail" "Ignore" }}
-    {{- include "etcd-guard.autoNamespaces" . | nindent 4 }}
-    {{- include "etcd-guard.claimWebhook" . | nindent 4 }}
-    matchConditions:
-      {{- $otherClaim | nindent 6 }}
-
   - name: other-pods.etcd-guard.io
-    {{- /* Only FailForEtcd makes an exception for pods that Kubernetes is moving. */}}
-    failurePolicy: {{ eq $auto "FailForEtcd" | ternary "Ignore" $manual }}
-    {{- include "etcd-guard.enabledNamespaces" . | nindent 4 }}
-    {{- include "etcd-guard.podWebhook" . | nindent 4 }}
-    rules:
-      {{- include "etcd-guard.deletionRule" . | nindent 6 }}
-      {{- if not $evictsByBudget }}
-      {{- include "etcd-guard.evictionRule" . | nindent 6 }}
-      {{- end }}
-    {{- include "etcd-guard.podConditions" (list . $healing) | nindent 4 }}
+    failurePolicy: {{ $forOthers }}
+    {{- include "etcd-guard.protectedNamespaces" . | nindent 4 }}
+    {{- include "etcd-guard.podWebhook" (list . $otherPod) | nindent 4 }}
 
   - name: other-claims.etcd-guard.io
-    failurePolicy: {{ eq $auto "Fail" | ternary $manual "Ignore" }}
-    {{- include "etcd-guard.enabledNamespaces" . | nindent 4 }}
+    failurePolicy: {{ $forOthers }}
+    {{- include "etcd-guard.protectedNamespaces" . | nindent 4 }}
     {{- include "etcd-guard.claimWebhook" . | nindent 4 }}
     matchConditions:
       {{- $otherClaim | nindent 6 }}
-
-  {{- if $evictsByBudget }}
-
-  - name: evictions.etcd-guard.io
-    failurePolicy: Ignore
-    {{- include "etcd-guard.enabledNamespaces" . | nindent 4 }}
-    {{- include "etcd-guard.podWebhook" . | nindent 4 }}
-    rules:
-      {{- include "etcd-guard.evictionRule" . | nindent 6 }}
-  {{- end }}
-
-  {{- if .Values.restarts.enabled }}
-
-  - name: restarts.etcd-guard.io
-    failurePolicy: {{ $manual }}
-    {{- include "etcd-guard.enabledNamespaces" . | nindent 4 }}
-    {{- include "etcd-guard.restartWebhook" . | nindent 4 }}
-
-  - name: restarts.auto.etcd-guard.io
-    failurePolicy: {{ eq $auto "Fail" | ternary "Fail" "Ignore" }}
-    {{- include "etcd-guard.autoNamespaces" . | nindent 4 }}
-    {{- include "etcd-guard.restartWebhook" . | nindent 4 }}
-  {{- end }}

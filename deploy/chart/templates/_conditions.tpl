@@ -53,7 +53,7 @@ one.name.contains('etcd') || (has(one.image) && one.image.contains('etcd')) ||
 
 {{- /* Every eviction matches, because an Eviction object does not contain the pod. */}}
 {{- define "etcd-guard.cel.podLooksLikeEtcd" -}}
-request.operation != 'DELETE' ||
+request.operation == 'CREATE' ||
 {{ include "etcd-guard.cel.hasSignOfEtcd" "oldObject" }}
 {{- end }}
 
@@ -64,13 +64,9 @@ request.operation != 'DELETE' ||
 {{- end }}
 
 {{- /* The pods of backup and defragmentation Jobs often have etcd's labels, but are not members. */}}
-{{- define "etcd-guard.cel.isNoJobPod" -}}
-!has(oldObject.metadata.ownerReferences) ||
-!oldObject.metadata.ownerReferences.exists(owner, owner.kind == 'Job' && has(owner.controller) && owner.controller)
-{{- end }}
-
 {{- define "etcd-guard.cel.ofNoJob" -}}
-request.operation != 'DELETE' || {{ include "etcd-guard.cel.isNoJobPod" . }}
+request.operation == 'CREATE' || !has(oldObject.metadata.ownerReferences) ||
+!oldObject.metadata.ownerReferences.exists(owner, owner.kind == 'Job' && has(owner.controller) && owner.controller)
 {{- end }}
 
 {{- /*
@@ -78,52 +74,65 @@ The node controller or the scheduler deletes a pod that has a PVC. The node cont
 scheduler picks the same victim again, even to make room for etcd-guard. The PVC is required because one taint can evict
 both etcd-guard and all members of a cluster on emptyDirs. The pod condition DisruptionTarget is not used, because it
 stays on a pod after a denial, and would let anybody delete that pod.
+
+If controllers don't use separate service accounts, all of them are system:kube-controller-manager. That caller counts
+only for a pod that is not Ready, because it also deletes pods for rollouts.
 */}}
 {{- define "etcd-guard.cel.isMoved" -}}
-has(request.userInfo.username) && request.userInfo.username in
-['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler'] &&
+has(request.userInfo.username) && (request.userInfo.username in
+['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler'] ||
+request.userInfo.username == 'system:kube-controller-manager' &&
+!(has(oldObject.status) && has(oldObject.status.conditions) && oldObject.status.conditions.exists(one,
+has(one.type) && one.type == 'Ready' && has(one.status) && one.status == 'True'))) &&
 has(oldObject.spec.volumes) && oldObject.spec.volumes.exists(one, has(one.persistentVolumeClaim))
 {{- end }}
 
-{{- define "etcd-guard.cel.healing" -}}
-request.operation == 'DELETE' && {{ include "etcd-guard.cel.isMoved" . }}
-{{- end }}
-
 {{- /*
-The object has neither break-glass nor protect=disabled. These overrides have to work during an outage, because
-etcd-guard may need this etcd cluster in order to start, for example if the network plugin uses it.
+Break-glass has to work during an outage, because etcd-guard may need this etcd cluster in order to start, for example if
+the network plugin uses it.
 */}}
-{{- define "etcd-guard.cel.hasNoOverride" -}}
-!(has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations) &&
-!(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
-oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled')
+{{- define "etcd-guard.cel.hasBreakGlass" -}}
+has(oldObject.metadata.annotations) && 'etcd-guard.io/break-glass' in oldObject.metadata.annotations
 {{- end }}
 
 {{- /*
-The request about a pod fails closed with FailForEtcd. For an eviction, the pod's name contains "etcd" or ends in an
-ordinal, because the request shows nothing else about the pod. src/kubernetes/guards/fails-closed.ts makes the same test.
-For a deletion, the pod has a running container and looks like etcd, and none of these exceptions applies:
-- The pod has an override, or Kubernetes is moving it.
+No container of the pod runs, and its deletion loses no data: the pod has ended, has no node, or has a PVC and no volume
+that is deleted with the pod. A control plane's stand-in pod has no PVC, and its container says nothing about its member.
+*/}}
+{{- define "etcd-guard.cel.isStoppedWithNothingToLose" -}}
+!(has(oldObject.status) &&
+((has(oldObject.status.containerStatuses) ? oldObject.status.containerStatuses : []) +
+(has(oldObject.status.initContainerStatuses) ? oldObject.status.initContainerStatuses : [])).exists(one,
+has(one.state) && has(one.state.running))) &&
+(has(oldObject.status) && has(oldObject.status.phase) && oldObject.status.phase in ['Failed', 'Succeeded'] ||
+!has(oldObject.spec.nodeName) ||
+has(oldObject.spec.volumes) && oldObject.spec.volumes.exists(one, has(one.persistentVolumeClaim)) &&
+!oldObject.spec.volumes.exists(one, has(one.emptyDir) || has(one.ephemeral)))
+{{- end }}
+
+{{- /*
+An eviction shows nothing but the pod's name. It fails closed unless the name lacks "etcd", and is that of a Deployment's
+or a CronJob's pod: the template's hash or the scheduled minute, and then five random characters. Kubernetes cuts a longer
+name to 58 characters before it adds those five. src/kubernetes/guards/fails-closed.ts makes the same test.
+*/}}
+{{- define "etcd-guard.cel.evictionWaitsForGuard" -}}
+!has(request.name) || request.name.contains('etcd') ||
+!request.name.matches('(-([4-9bcdf]{6,10}|[0-9]{8})-|^.{58})[bcdfghj-np-tv-xz24-9]{5}$')
+{{- end }}
+
+{{- /*
+The request about a pod fails closed with FailForEtcd. A deletion or a restart does, with these exceptions:
+- The pod has break-glass. Its label protect=disabled is no override, because its owner may have written an EtcdGuard.
 - The caller is the namespace controller or the pod garbage collector, which only clean up.
-- The caller is the node controller, and the pod is not Ready. On a dead node, a pod still shows a running container.
-  If controllers don't use separate service accounts, that caller is system:kube-controller-manager.
+- Kubernetes is moving the pod, or the pod is stopped and has nothing to lose.
 */}}
 {{- define "etcd-guard.cel.podWaitsForGuard" -}}
-request.operation != 'DELETE' ? (has(request.name) && request.name.matches('etcd|-[0-9]{1,3}$')) :
-{{ include "etcd-guard.cel.hasNoOverride" . }} &&
+request.operation == 'CREATE' ? ({{ include "etcd-guard.cel.evictionWaitsForGuard" . }}) :
+!({{ include "etcd-guard.cel.hasBreakGlass" . }}) &&
 !(has(request.userInfo.username) && request.userInfo.username in
 ['system:serviceaccount:kube-system:namespace-controller', 'system:serviceaccount:kube-system:pod-garbage-collector']) &&
 !({{ include "etcd-guard.cel.isMoved" . }}) &&
-has(oldObject.status) &&
-(!(has(request.userInfo.username) && request.userInfo.username in
-['system:serviceaccount:kube-system:node-controller', 'system:kube-controller-manager']) ||
-(has(oldObject.status.conditions) && oldObject.status.conditions.exists(one,
-has(one.type) && one.type == 'Ready' && has(one.status) && one.status == 'True'))) &&
-((has(oldObject.status.containerStatuses) ? oldObject.status.containerStatuses : []) +
-(has(oldObject.status.initContainerStatuses) ? oldObject.status.initContainerStatuses : [])).exists(one,
-has(one.state) && has(one.state.running)) &&
-({{ include "etcd-guard.cel.isNoJobPod" . }}) &&
-({{ include "etcd-guard.cel.hasSignOfEtcd" "oldObject" }})
+!({{ include "etcd-guard.cel.isStoppedWithNothingToLose" . }})
 {{- end }}
 
 {{- /*
@@ -134,7 +143,9 @@ same test. request.name is empty when a collection is deleted.
 {{- define "etcd-guard.cel.claimWaitsForGuard" -}}
 (oldObject.metadata.name.contains('etcd') ||
 has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) &&
-{{ include "etcd-guard.cel.hasNoOverride" . }} &&
+!({{ include "etcd-guard.cel.hasBreakGlass" . }}) &&
+!(has(oldObject.metadata.labels) && 'etcd-guard.io/protect' in oldObject.metadata.labels &&
+oldObject.metadata.labels['etcd-guard.io/protect'] == 'disabled') &&
 !(has(request.userInfo.username) && request.userInfo.username == 'system:serviceaccount:kube-system:namespace-controller')
 {{- end }}
 
@@ -147,6 +158,7 @@ request.userInfo.username != 'system:serviceaccount:kube-system:pod-garbage-coll
 
 {{- /* For the value restarts.enabled. The component `restarts` has a copy, which a test compares. */}}
 {{- define "etcd-guard.cel.mayEndOrRestart" -}}
+request.operation != 'UPDATE' ||
 (has(request.subResource) && request.subResource == 'resize') ||
 (has(object.spec.activeDeadlineSeconds) ? object.spec.activeDeadlineSeconds : -1) !=
 (has(oldObject.spec.activeDeadlineSeconds) ? oldObject.spec.activeDeadlineSeconds : -1) ||

@@ -23,82 +23,61 @@ clientConfig:
 {{- include "etcd-guard.annotations" (list . $own) }}
 {{- end }}
 
-{{- /* The value namespaceSelector as matchExpressions. */}}
-{{- define "etcd-guard.selectorExpressions" -}}
-{{- range $key, $value := .Values.namespaceSelector.matchLabels }}
-- key: {{ $key }}
-  operator: In
-  values: [{{ $value | quote }}]
-{{- end }}
-{{- with .Values.namespaceSelector.matchExpressions }}
-{{ toYaml . }}
-{{- end }}
-{{- end }}
-
-{{- /* Excludes etcd-guard's own namespace, even if it has the label. */}}
-{{- define "etcd-guard.notOwnNamespace" -}}
-- key: kubernetes.io/metadata.name
-  operator: NotIn
-  values: [etcd-guard]
-{{- end }}
-
-{{- /* Selects the namespaces that users have labelled. */}}
-{{- define "etcd-guard.enabledNamespaces" -}}
-namespaceSelector:
-  matchExpressions:
-    {{- include "etcd-guard.selectorExpressions" . | trim | nindent 4 }}
-    {{- include "etcd-guard.notOwnNamespace" . | nindent 4 }}
-{{- end }}
-
-{{- /* Selects the namespaces that auto-protect has labelled. */}}
-{{- define "etcd-guard.autoNamespaces" -}}
+{{- /* Selects the namespaces that users or auto-protect have labelled, but never etcd-guard's own. */}}
+{{- define "etcd-guard.protectedNamespaces" -}}
 namespaceSelector:
   matchExpressions:
     - key: etcd-guard.io/protect
       operator: In
-      values: [auto]
-    {{- include "etcd-guard.notOwnNamespace" . | nindent 4 }}
+      values: [enabled, auto]
+    - key: kubernetes.io/metadata.name
+      operator: NotIn
+      values: [etcd-guard]
 {{- end }}
 
 {{- /*
-The fields that all reviews of pods share. An allowed request writes a reservation to the EtcdGuard's status, and a dry
-run writes nothing. There is no objectSelector, because it would be matched against the Eviction, which has no labels.
+A review of pods. Takes a list of the root context and the condition that selects this webhook's half of the requests.
+An allowed request writes a reservation to the EtcdGuard's status, and a dry run writes nothing. There is no
+objectSelector, because it would be matched against the Eviction, which has no labels.
 */}}
 {{- define "etcd-guard.podWebhook" -}}
-{{ include "etcd-guard.clientConfig" (list . "/validate") }}
+{{- $root := first . -}}
+{{ include "etcd-guard.clientConfig" (list $root "/validate") }}
 matchPolicy: Equivalent
 sideEffects: NoneOnDryRun
-timeoutSeconds: {{ .Values.webhook.timeoutSeconds }}
-{{- end }}
-
-{{- define "etcd-guard.deletionRule" -}}
-- apiGroups: ['']
-  apiVersions: [v1]
-  operations: [DELETE]
-  resources: [pods]
-  scope: Namespaced
-{{- end }}
-
-{{- /* Evictions need their own rule, because the API server calls no webhook for the deletion that follows one. */}}
-{{- define "etcd-guard.evictionRule" -}}
-- apiGroups: ['']
-  apiVersions: [v1]
-  operations: [CREATE]
-  resources: [pods/eviction]
-  scope: Namespaced
-{{- end }}
-
-{{- /* A review of pod updates that stop the pod, or restart a container. */}}
-{{- define "etcd-guard.restartWebhook" -}}
-{{ include "etcd-guard.podWebhook" . }}
+timeoutSeconds: {{ $root.Values.webhook.timeoutSeconds }}
 rules:
+  - apiGroups: ['']
+    apiVersions: [v1]
+    operations: [DELETE]
+    resources: [pods]
+    scope: Namespaced
+  {{- /* Evictions need their own rule, because the API server calls no webhook for the deletion that follows one. */}}
+  - apiGroups: ['']
+    apiVersions: [v1]
+    operations: [CREATE]
+    resources: [pods/eviction]
+    scope: Namespaced
+  {{- if $root.Values.restarts.enabled }}
   - apiGroups: ['']
     apiVersions: [v1]
     operations: [UPDATE]
     resources: [pods, pods/resize]
     scope: Namespaced
+  {{- end }}
 matchConditions:
+  {{- include "etcd-guard.condition" (list "not-terminating-already" "etcd-guard.cel.notTerminating") | nindent 2 }}
+  {{- if include "etcd-guard.etcdOnly" $root }}
+  {{- include "etcd-guard.condition" (list "looks-like-etcd" "etcd-guard.cel.podLooksLikeEtcd") | nindent 2 }}
+  {{- include "etcd-guard.condition" (list "of-no-job" "etcd-guard.cel.ofNoJob") | nindent 2 }}
+  {{- end }}
+  {{- last . | nindent 2 }}
+  {{- if $root.Values.hibernation.enabled }}
+  {{- include "etcd-guard.condition" (list "not-ended-and-collected" "etcd-guard.cel.notEndedAndCollected") | nindent 2 }}
+  {{- end }}
+  {{- if $root.Values.restarts.enabled }}
   {{- include "etcd-guard.condition" (list "may-end-or-restart" "etcd-guard.cel.mayEndOrRestart") | nindent 2 }}
+  {{- end }}
 {{- end }}
 
 {{- /* A review of StatefulSet changes. A denial creates an Event, except in a dry run. */}}
@@ -137,24 +116,6 @@ rules:
     operations: [DELETE]
     resources: [persistentvolumeclaims]
     scope: Namespaced
-{{- end }}
-
-{{- /*
-The match conditions of a webhook for deletions and evictions. Takes a list of the root context and the condition that
-selects this webhook's half of the requests.
-*/}}
-{{- define "etcd-guard.podConditions" -}}
-{{- $root := first . -}}
-matchConditions:
-  {{- include "etcd-guard.condition" (list "not-terminating-already" "etcd-guard.cel.notTerminating") | nindent 2 }}
-  {{- if include "etcd-guard.etcdOnly" $root }}
-  {{- include "etcd-guard.condition" (list "looks-like-etcd" "etcd-guard.cel.podLooksLikeEtcd") | nindent 2 }}
-  {{- include "etcd-guard.condition" (list "of-no-job" "etcd-guard.cel.ofNoJob") | nindent 2 }}
-  {{- end }}
-  {{- last . | nindent 2 }}
-  {{- if $root.Values.hibernation.enabled }}
-  {{- include "etcd-guard.condition" (list "not-ended-and-collected" "etcd-guard.cel.notEndedAndCollected") | nindent 2 }}
-  {{- end }}
 {{- end }}
 
 {{- /* Not empty if the API server sends only the pods that look like etcd. Only `false` turns that off. */}}

@@ -1,15 +1,7 @@
-# While etcd-guard is down, pods and PVCs are deleted without a check, so etcd can lose its quorum and its data. Use this
-# only where a blocked drain costs more than the loss of an etcd cluster. While etcd-guard is up, nothing changes.
+# While etcd-guard is down, pods and PVCs are deleted without a check, so etcd can lose its quorum and its data.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - ../../../webhook
-# A replacement takes its value from an object. The webhook advice always fails open.
-replacements:
-  - source:
-      kind: ValidatingWebhookConfiguration
-      name: etcd-guard
-      fieldPath: webhooks.[name=advice.etcd-guard.io].failurePolicy
-    targets:
-      - select: { kind: ValidatingWebhookConfiguration, name: etcd-guard }
-        fieldPaths: [webhooks.*.failurePolicy]
+components:
+  - ../../../webhook/components/fail-open

@@ -12,7 +12,7 @@ patches:
     target:
       kind: Deployment
       name: etcd-guard
-  # The policies named auto-protect-* restrict etcd-guard's own account, and keep denying.
+  # The policies named auto-protect-* and ca-bundle restrict etcd-guard's own account, and keep denying.
   - target:
       kind: ValidatingAdmissionPolicy
       name: (deletion-protection|leader-floor)\.etcd-guard\.io

@@ -11,19 +11,7 @@
       !has(oldObject.status.phase) || !(oldObject.status.phase in ['Failed', 'Succeeded'])
 - op: test
   path: /webhooks/4/name
-  value: pods.auto.etcd-guard.io
-- op: add
-  path: /webhooks/4/matchConditions/-
-  value: *ended
-- op: test
-  path: /webhooks/7/name
-  value: other-pods.auto.etcd-guard.io
-- op: add
-  path: /webhooks/7/matchConditions/-
-  value: *ended
-- op: test
-  path: /webhooks/9/name
   value: other-pods.etcd-guard.io
 - op: add
-  path: /webhooks/9/matchConditions/-
+  path: /webhooks/4/matchConditions/-
   value: *ended

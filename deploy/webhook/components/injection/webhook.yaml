@@ -26,7 +26,7 @@ webhooks:
       matchExpressions:
         - key: etcd-guard.io/protect
           operator: In
-          values: ['enabled']
+          values: [enabled, auto]
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]

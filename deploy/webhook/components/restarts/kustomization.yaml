@@ -8,21 +8,3 @@ patches:
     target:
       kind: ValidatingWebhookConfiguration
       name: etcd-guard
-# The failure policies follow those of the webhooks for pods, which an overlay or another component may have changed.
-replacements:
-  - source:
-      kind: ValidatingWebhookConfiguration
-      name: etcd-guard
-      fieldPath: webhooks.[name=pods.etcd-guard.io].failurePolicy
-    targets:
-      - select: { kind: ValidatingWebhookConfiguration, name: etcd-guard }
-        fieldPaths:
-          - webhooks.[name=restarts.etcd-guard.io].failurePolicy
-  - source:
-      kind: ValidatingWebhookConfiguration
-      name: etcd-guard
-      fieldPath: webhooks.[name=other-pods.auto.etcd-guard.io].failurePolicy
-    targets:
-      - select: { kind: ValidatingWebhookConfiguration, name: etcd-guard }
-        fieldPaths:
-          - webhooks.[name=restarts.auto.etcd-guard.io].failurePolicy

@@ -10,8 +10,13 @@ spec:
   failurePolicy: Fail
   matchConstraints:
     namespaceSelector:
-      matchLabels:
-        etcd-guard.io/protect: enabled
+      matchExpressions:
+        - key: etcd-guard.io/protect
+          operator: In
+          values: [enabled, auto]
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values: [etcd-guard]
     # Evictions are not covered, because the selector would be matched against the Eviction, which has no labels.
     objectSelector:
       matchLabels:

@@ -17,7 +17,7 @@ webhooks:
         operations: [CREATE]
         resources: [pods]
         scope: Namespaced
-    {{- include "etcd-guard.enabledNamespaces" . | nindent 4 }}
+    {{- include "etcd-guard.protectedNamespaces" . | nindent 4 }}
     # A workload opts in with this label in its pod template.
     objectSelector:
       matchLabels:

@@ -9,8 +9,7 @@ metadata:
 spec:
   failurePolicy: {{ eq .Values.mode "audit" | ternary "Ignore" "Fail" }}
   matchConstraints:
-    namespaceSelector:
-      {{- toYaml .Values.namespaceSelector | nindent 6 }}
+    {{- include "etcd-guard.protectedNamespaces" . | nindent 4 }}
     # Evictions are not covered, because the selector would be matched against the Eviction, which has no labels.
     objectSelector:
       matchLabels:
