@@ -127,42 +127,42 @@ test("etcd-guard's account may remove neither a label nor a webhook's conditions
   expect(await tryPatch(account, MAIN, { webhooks })).toContain(DENIAL);
 });
 
+/** Stores a CA that expires in a month, with a serving certificate. Returns the CA. */
+async function storeOldAuthority(): Promise<string> {
+  const validity = { validFromDate: new Date(Date.now() - DAY_MS), validToDate: new Date(Date.now() + 31 * DAY_MS) };
+  const { cert, key } = await createAuthority(validity);
+  const authority = { certificate: new X509Certificate(cert), key };
+  const serving = await issueServingCertificate(authority, ['etcd-guard.etcd-guard.svc'], validity);
+  await api.apply({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: {
+      name: 'etcd-guard-tls',
+      namespace: 'etcd-guard',
+      labels: { 'app.kubernetes.io/managed-by': 'etcd-guard' },
+    },
+    stringData: { 'ca.crt': cert, 'ca.key': key, 'tls.crt': serving.cert, 'tls.key': serving.key },
+  });
+  return cert;
+}
+
+async function readSecret(key: string): Promise<string> {
+  const { data } = z.object({ data: z.record(z.string(), z.string()) }).parse(await api.admin.get(SECRET));
+  return atob(data[key] ?? '');
+}
+
+/** Returns the distinct caBundles of all webhooks. */
+async function readBundles(): Promise<readonly string[]> {
+  const webhooks = (await Promise.all(CONFIGURATIONS.map((path) => readWebhooks(path)))).flat();
+  return [...new Set(webhooks.map(({ clientConfig }) => atob(clientConfig.caBundle ?? '')))];
+}
+
 describe('a CA that is due for renewal', () => {
   let replica: GuardProcess | undefined;
 
   afterAll(async () => {
     await replica?.stop();
   });
-
-  /** Stores a CA that expires in a month, with a serving certificate. Returns the CA. */
-  async function storeOldAuthority(): Promise<string> {
-    const validity = { validFromDate: new Date(Date.now() - DAY_MS), validToDate: new Date(Date.now() + 31 * DAY_MS) };
-    const { cert, key } = await createAuthority(validity);
-    const authority = { certificate: new X509Certificate(cert), key };
-    const serving = await issueServingCertificate(authority, ['etcd-guard.etcd-guard.svc'], validity);
-    await api.apply({
-      apiVersion: 'v1',
-      kind: 'Secret',
-      metadata: {
-        name: 'etcd-guard-tls',
-        namespace: 'etcd-guard',
-        labels: { 'app.kubernetes.io/managed-by': 'etcd-guard' },
-      },
-      stringData: { 'ca.crt': cert, 'ca.key': key, 'tls.crt': serving.cert, 'tls.key': serving.key },
-    });
-    return cert;
-  }
-
-  async function readSecret(key: string): Promise<string> {
-    const { data } = z.object({ data: z.record(z.string(), z.string()) }).parse(await api.admin.get(SECRET));
-    return atob(data[key] ?? '');
-  }
-
-  /** Returns the distinct caBundles of all webhooks. */
-  async function readBundles(): Promise<readonly string[]> {
-    const webhooks = (await Promise.all(CONFIGURATIONS.map((path) => readWebhooks(path)))).flat();
-    return [...new Set(webhooks.map(({ clientConfig }) => atob(clientConfig.caBundle ?? '')))];
-  }
 
   test('is joined by a new CA in every caBundle, and dropped once its certificates have expired', async () => {
     const old = await storeOldAuthority();
