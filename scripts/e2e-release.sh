@@ -27,7 +27,6 @@ kubectl=(kubectl)
 setup_node
 version="$(jq -r .version "$root/package.json")"
 latest_commit="$(node -p 'require(process.argv[1]).LATEST_RELEASE' "$root/test/harness/programs/releases.ts")"
-latest_values="$(node -p 'require(process.argv[1]).LATEST_RELEASE_VALUES' "$root/test/harness/programs/releases.ts")"
 latest_version="$(git -C "$root" show "$latest_commit:package.json" | jq -r .version)"
 home=https://git.example.com/owner/etcd-guard
 source_url="$home/blob/v$version"
@@ -146,7 +145,7 @@ install_etcd() {
 
 upgrade_and_roll_back() {
   story_announce "the upgrade from $latest_version, and its rollback, lose nothing"
-  follow install "$scratch/latest/deploy/chart --set $latest_values"
+  follow install "$scratch/latest/deploy/chart"
   install_etcd
   check_protected "$latest_version"
   story_until 'the record of volumes' has_recorded_volumes
@@ -221,7 +220,7 @@ build_release
 build_latest_release
 install_plugin
 
-story_announce "an installation of $latest_version without values is upgraded"
+story_announce "$latest_version is upgraded while a client writes"
 node "$root/test/cluster/operations/upgrades.ts" --context "$context" --image "localhost/etcd-guard:$version"
 
 installed=1

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { CHART } from '../../scripts/chart/files.ts';
 import { readCpuRequestMillicores } from '../../test/harness/processes/container-environment.ts';
 import { buildEarlierCheckout } from '../../test/harness/programs/earlier-program.ts';
-import { LATEST_RELEASE, LATEST_RELEASE_VALUES } from '../../test/harness/programs/releases.ts';
+import { LATEST_RELEASE } from '../../test/harness/programs/releases.ts';
 import { Installation } from '../apiserver/installation.ts';
 import { Pod } from '../apiserver/pod.ts';
 import type { Bench } from '../bench.ts';
@@ -74,7 +74,7 @@ async function measureVersion(bench: Bench, version: Version, millicores: number
     return runs;
   };
   if (version === 'current') return Installation.use([], work);
-  return Installation.use([LATEST_RELEASE_VALUES], work, join(await buildEarlierCheckout(LATEST_RELEASE), CHART));
+  return Installation.use([], work, join(await buildEarlierCheckout(LATEST_RELEASE), CHART));
 }
 
 async function createObjects({ api: { admin }, etcd }: Installation, burst: ClaimBurst): Promise<void> {

@@ -49,7 +49,7 @@ export async function measureOverload(bench: Bench): Promise<PartResult> {
 
 /** Evicts a follower of each of many etcd clusters at once, in the default installation. */
 async function measureEvictions(bench: Bench) {
-  const { current, released } = await bench.getPrograms();
+  const current = await bench.getProgram();
   const millicores = readCpuRequestMillicores();
   return Installation.use([], async (installation) => {
     const results: FleetResult[] = [];
@@ -73,7 +73,7 @@ async function measureEvictions(bench: Bench) {
       compared.push({ title: `${clusters} evictions`, millicores, pairs });
       if (slowMillicores === undefined) {
         bench.reportProgress('calibrating the slow CPU');
-        slowMillicores = await calibrateSlowCpu(installation, fleet, released);
+        slowMillicores = await calibrateSlowCpu(installation, fleet);
         compared.push(await compareOnSlowCpu(scene, slowMillicores));
       } else {
         compared.push(await compareWithDistantApiServer(scene));

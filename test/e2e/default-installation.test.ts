@@ -1,18 +1,15 @@
 /* oxlint-disable vitest/expect-expect -- expectProtected has the assertions */
 // Each way to install etcd-guard must protect etcd without any further step.
-import { afterAll, afterEach, beforeAll, beforeEach, expect, inject, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
 import { listKustomizations } from '../deploy/manifests.ts';
-import { readBlock } from '../harness/docs/blocks.ts';
 import type { EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import { Checkout } from '../harness/installations/checkout.ts';
 import { InstalledGuard } from '../harness/installations/installed-guard.ts';
 import { CertificateAuthority } from '../harness/network/certificates.ts';
-import { buildEarlierCheckout, buildEarlierProgram } from '../harness/programs/earlier-program.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
-import { LATEST_RELEASE } from '../harness/programs/releases.ts';
-import { casesNightly, describeNightly } from '../harness/runner/once.ts';
+import { casesNightly } from '../harness/runner/once.ts';
 import { runInNamespace, startLedEtcd } from '../harness/workloads/namespaced-etcd.ts';
 
 const POLL = { timeout: 90_000, interval: 1_000 };
@@ -35,9 +32,9 @@ afterEach(async () => {
   await checkout?.remove();
 });
 
-async function startCluster(otherImages: Readonly<Record<string, string>> = {}): Promise<void> {
+async function startCluster(): Promise<void> {
   const program = inject('program');
-  guard = await InstalledGuard.start({ [packageJson.version]: program, ...otherImages });
+  guard = await InstalledGuard.start({ [packageJson.version]: program });
   checkout = await Checkout.create(guard.api, { program, helm: await findHelmBinary() });
 }
 
@@ -54,10 +51,6 @@ async function expectProtected(namespace: string): Promise<void> {
   await expectDenied(`namespace ${namespace}`, /Reason: DeletionProtected/);
   for (const { name } of etcd.members) await expectDenied(`pvc data-${name} -n ${namespace}`, /Reason: \w+/);
   await expect.poll(() => tryToDelete(`pod etcd-1 -n ${namespace}`), POLL).toContain('"etcd-1" deleted');
-}
-
-async function expectLeaderUnprotected(namespace: string): Promise<void> {
-  expect(await tryToDelete(`pod etcd-0 -n ${namespace}`)).toContain('"etcd-0" deleted');
 }
 
 /** Stands in for cert-manager: registers its kinds, and then issues and injects what the applied objects ask for. */
@@ -112,53 +105,3 @@ test.each([
   },
   TIMEOUT_MS,
 );
-
-describeNightly('an upgrade with kustomize from 0.9.0', () => {
-  const LEADER = 'pod etcd-0 -n manual';
-
-  beforeEach(async () => {
-    const released = await buildEarlierProgram(LATEST_RELEASE);
-    await startCluster({ '0.9.0': released });
-    await checkout.paste(`kubectl apply -k '${await buildEarlierCheckout(LATEST_RELEASE)}/deploy'`);
-    await guard.waitForRollout();
-    await Promise.all(['manual', 'found'].map((namespace) => runInNamespace(guard.api, namespace, etcd)));
-    await checkout.paste(
-      'kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard init -n manual | kubectl apply -f -',
-    );
-    await expectDenied(LEADER, /Reason: LeaderProtected/);
-    await expectLeaderUnprotected('found');
-  }, TIMEOUT_MS);
-
-  /** Applies the directory, and checks until the old replicas are gone that the manual protection has no gap. */
-  async function upgrade(directory: string): Promise<void> {
-    const listImages = () => checkout.paste("kubectl get pods -n etcd-guard -o 'jsonpath={..containers[0].image}'");
-    const applied = checkout.paste(readBlock('docs/install/upgrading.md:apply', { DIRECTORY: directory }));
-    do expect(await tryToDelete(LEADER)).not.toContain('"etcd-0" deleted');
-    while ((await listImages()).includes('0.9.0'));
-    await applied;
-    await expectDenied(LEADER, /Reason: LeaderProtected/);
-  }
-
-  test(
-    'protects an etcd cluster that had no protection',
-    async () => {
-      await upgrade('deploy');
-      await expectProtected('found');
-    },
-    TIMEOUT_MS,
-  );
-
-  test(
-    "protects nothing new after the changelog's step",
-    async () => {
-      const components = readBlock('CHANGELOG.md:keep-with-kustomize');
-      await checkout.write('local/kustomization.yaml', `resources: [../deploy]\n${components}`);
-      await upgrade('local');
-      const patch = 'patch namespaces --as=system:serviceaccount:etcd-guard:etcd-guard';
-      expect(await checkout.show(`kubectl auth can-i ${patch}`)).toMatch(/^no$/m);
-      expect(await checkout.paste('kubectl get etcdguards -n found -o name')).toBe('');
-      await expectLeaderUnprotected('found');
-    },
-    TIMEOUT_MS,
-  );
-});

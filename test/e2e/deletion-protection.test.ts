@@ -1,4 +1,4 @@
-// Deletion protection is on unless an EtcdGuard says false, whoever wrote that EtcdGuard and whichever version stored it.
+// Deletion protection is on unless an EtcdGuard says false, whoever wrote that EtcdGuard.
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
 import { readBlock } from '../harness/docs/blocks.ts';
@@ -6,9 +6,7 @@ import type { EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import { Checkout } from '../harness/installations/checkout.ts';
 import { InstalledGuard } from '../harness/installations/installed-guard.ts';
 import { until } from '../harness/processes/until.ts';
-import { buildEarlierCheckout, buildEarlierProgram } from '../harness/programs/earlier-program.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
-import { LATEST_RELEASE } from '../harness/programs/releases.ts';
 import { reportRunning, runInNamespace, startLedEtcd } from '../harness/workloads/namespaced-etcd.ts';
 
 const POLL = { timeout: 120_000, interval: 1_000 };
@@ -28,11 +26,11 @@ beforeAll(async () => {
 
 afterAll(() => etcd?.stop());
 
-async function install(chart: string, values: string, otherImages = {}): Promise<void> {
+async function install(values: string): Promise<void> {
   const program = inject('program');
-  guard = await InstalledGuard.start({ [packageJson.version]: program, ...otherImages });
+  guard = await InstalledGuard.start({ [packageJson.version]: program });
   checkout = await Checkout.create(guard.api, { program, helm: await findHelmBinary() });
-  await checkout.paste(`helm install etcd-guard '${chart}' -n etcd-guard --create-namespace --set ${values}`);
+  await checkout.paste(`helm install etcd-guard deploy/chart -n etcd-guard --create-namespace --set ${values}`);
   await guard.waitForRollout();
 }
 
@@ -95,7 +93,7 @@ async function protectByHand(namespace: string, policy = '{}'): Promise<void> {
 }
 
 describe('without auto-protect', { timeout: TIMEOUT_MS }, () => {
-  beforeAll(() => install('deploy/chart', 'autoProtect.enabled=false'), TIMEOUT_MS);
+  beforeAll(() => install('autoProtect.enabled=false'), TIMEOUT_MS);
   afterAll(stopCluster);
 
   test("init's EtcdGuard keeps the data, until the command that the denial prints is run", async () => {
@@ -181,16 +179,9 @@ describe('without auto-protect', { timeout: TIMEOUT_MS }, () => {
   });
 });
 
-const listImages = () => checkout.paste("kubectl get pods -n etcd-guard -o 'jsonpath={..containers[0].image}'");
-
-// Each test starts where the one above it ends.
-describe('an upgrade from the latest release, with autoProtect.deletionProtection=false', () => {
-  const UPGRADE = 'helm upgrade etcd-guard deploy/chart -n etcd-guard --reset-then-reuse-values';
-
+describe('with autoProtect.deletionProtection=false', () => {
   beforeAll(async () => {
-    const chart = `${await buildEarlierCheckout(LATEST_RELEASE)}/deploy/chart`;
-    const values = 'autoProtect.enabled=true,autoProtect.deletionProtection=false';
-    await install(chart, values, { '0.9.0': await buildEarlierProgram(LATEST_RELEASE) });
+    await install('autoProtect.deletionProtection=false');
     const namespaces = ['unset', 'declined', 'automatic', 'taken-over'];
     await Promise.all(namespaces.map((namespace) => runInNamespace(guard.api, namespace, etcd)));
     await protectByHand('unset');
@@ -201,15 +192,8 @@ describe('an upgrade from the latest release, with autoProtect.deletionProtectio
   afterAll(stopCluster);
 
   test('protects an EtcdGuard without the field, and never one with false', { timeout: TIMEOUT_MS }, async () => {
-    expect([await readGuard('unset', FIELD), await readGuard('automatic', FIELD)]).toEqual(['', '']);
-    expect(await tryToDelete('namespace unset')).toContain('"unset" deleted');
-    await checkout.paste(UPGRADE);
-    await expect.poll(() => tryToDelete('namespace unset'), POLL).toContain(DENIED);
-    do {
-      expect(await tryToDelete('namespace unset')).toContain(DENIED);
-      expect(await tryToDelete('namespace declined')).toContain('"declined" deleted');
-    } while ((await listImages()).includes('0.9.0'));
     await expectProtected('unset');
+    expect(await tryToDelete('namespace declined')).toContain('"declined" deleted');
     await checkout.paste('kubectl delete namespace declined --wait=false');
     await expectGone('declined');
   });

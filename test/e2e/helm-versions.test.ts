@@ -76,7 +76,7 @@ test.each(COMBINATIONS)(
   { timeout: MINUTES_MS },
   async (earlier, later) => {
     const pasteInRelease = await openShell(earlier, await buildEarlierCheckout(LATEST_RELEASE));
-    await pasteInRelease(`${INSTALL} --set image.tag=released,nodeSelector.pool=system,autoProtect.enabled=true`);
+    await pasteInRelease(`${INSTALL} --set image.tag=released,nodeSelector.pool=system`);
     const released = await waitForProtection();
     expect(released).toMatchObject({ image: RELEASED_IMAGE });
 
@@ -86,30 +86,9 @@ test.each(COMBINATIONS)(
     expect(await waitForProtection()).toMatchObject(upgraded);
     await paste(ROLLBACK);
     expect(await waitForProtection()).toEqual(released);
-
-    // This flag also keeps the old chart's defaults, of which one no longer exists.
-    await expect(paste(UPGRADE.replace('--reset-then-reuse-values', '--reuse-values'))).rejects.toThrow(
-      'matchConditions',
-    );
-    expect(await waitForProtection()).toEqual(released);
     await expectUninstall(later);
   },
 );
-
-test("the changelog's command keeps the latest release's protection as it is", { timeout: MINUTES_MS }, async () => {
-  const pasteInRelease = await openShell(3, await buildEarlierCheckout(LATEST_RELEASE));
-  await pasteInRelease(`${INSTALL} --set image.tag=released`);
-  const paste = await openShell(3);
-  await paste(`tag=${packageJson.version}\n${readBlock('CHANGELOG.md:keep-with-helm')}`);
-  expect(await cluster.readPodSpec()).toMatchObject({ image: CURRENT_IMAGE });
-  const installed = await paste('helm get manifest etcd-guard -n etcd-guard');
-  expect(installed).not.toMatch(
-    /--auto-protect|name: etcd-guard-auto-protect|name: deletion-protection-or-missing-crd/,
-  );
-  const policy = `{.webhooks[?(@.name=="claims.etcd-guard.io")].failurePolicy}`;
-  expect(await paste(`kubectl get ${WEBHOOKS} -o 'jsonpath=${policy}'`)).toBe('Ignore');
-  await expectUninstall(3);
-});
 
 test.each(COMBINATIONS)(
   'a release of Helm %d is changed by Helm %d with the commands that force conflicts',

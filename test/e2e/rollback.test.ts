@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import type { AutoProtected } from '../harness/installations/auto-protected.ts';
 import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
-import { LATEST_RELEASE, LATEST_RELEASE_VALUES } from '../harness/programs/releases.ts';
+import { LATEST_RELEASE } from '../harness/programs/releases.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
 import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 
@@ -107,8 +107,7 @@ async function expectNothingLost(namespace: string, changeVersion: () => Promise
 test('the upgrade from the latest release, and its rollback, lose nothing', async () => {
   const released = await buildEarlierProgram(LATEST_RELEASE);
   const chart = await upgraded.unpackReleasedChart();
-  const values = `--set ${LATEST_RELEASE_VALUES}`;
-  await upgraded.changeVersion(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values ${values}`, released);
+  await upgraded.changeVersion(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values`, released);
 
   await expectNothingLost('upgraded', () => upgraded.changeVersion(UPGRADE, inject('program')));
   await expectNothingLost('rolled-back', () => upgraded.rollBack(released));

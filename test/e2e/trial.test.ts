@@ -9,7 +9,7 @@ import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
 import { UpgradedCluster } from '../harness/installations/upgraded-cluster.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { buildEarlierProgram } from '../harness/programs/earlier-program.ts';
-import { LATEST_RELEASE, LATEST_RELEASE_VALUES } from '../harness/programs/releases.ts';
+import { LATEST_RELEASE } from '../harness/programs/releases.ts';
 
 const POLL = { timeout: 60_000, interval: 300 };
 const TIMEOUT_MS = 300_000;
@@ -47,8 +47,7 @@ async function pasteKubectl(command: string): Promise<string> {
 
 /** Installs a chart in audit mode, and runs a program with it and a new etcd. */
 async function startTrial(namespace: string, version = { chart: CHART, program }): Promise<void> {
-  const values = version.chart === CHART ? 'mode=audit' : `mode=audit,${LATEST_RELEASE_VALUES}`;
-  const install = `helm upgrade etcd-guard ${version.chart} -n etcd-guard --reset-values --set ${values}`;
+  const install = `helm upgrade etcd-guard ${version.chart} -n etcd-guard --reset-values --set mode=audit`;
   await upgraded.changeVersion(install, version.program);
   await upgraded.runEtcd(namespace);
   await expect.poll(() => readGuard(namespace), POLL).toHaveProperty('metadata.ownerReferences.length', 4);

@@ -4,7 +4,6 @@ import { CHART } from '../../../scripts/chart/files.ts';
 import { ROOT } from '../../deploy/manifests.ts';
 import { installChart, startChartReplica } from '../../harness/installations/auto-protected.ts';
 import { readEarlierFile, unpackEarlierTree } from '../../harness/programs/earlier-program.ts';
-import { LATEST_RELEASE_VALUES } from '../../harness/programs/releases.ts';
 import { readPage } from '../../harness/docs/pages.ts';
 import type { KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
 import type { ManagedProcess } from '../../harness/processes/managed-process.ts';
@@ -58,8 +57,8 @@ export class Installation {
 
   /** Installs the chart, or undoes the off switch. `rollOut` starts the first replicas. */
   async install(): Promise<void> {
-    const { api, chart, revision } = this.#options;
-    await installChart(api, revision === null ? [SECRETS] : [SECRETS, LATEST_RELEASE_VALUES], chart);
+    const { api, chart } = this.#options;
+    await installChart(api, [SECRETS], chart);
   }
 
   /** Runs the off switch as the docs of the installed revision give it. Returns kubectl's output. */

@@ -97,12 +97,8 @@ describe('with kubectl', { timeout: MINUTES_MS }, () => {
 
   test('a kustomization of your own is switched to audit mode, upgraded, enforced and rolled back', async () => {
     const values = { DIRECTORY: 'local' };
-    // The base has taken the place of these components of the release.
-    const autoProtect = ['auto-protect', 'auto-protect-deletion-protection'].map(
-      (name) => `deploy/webhook/components/${name}`,
-    );
     await setRegistry(old);
-    await old.write('local/kustomization.yaml', setComponents(PRIVATE_REGISTRY, ...autoProtect));
+    await old.write('local/kustomization.yaml', setComponents(PRIVATE_REGISTRY));
     await old.paste(readBlock('docs/install/kustomize.md:apply'));
     await expectRunning(`${REGISTRY}/etcd-guard:${LATEST_VERSION}`, 'denied');
     expect(await cluster.readPodSpec()).not.toHaveProperty('imagePullSecrets');

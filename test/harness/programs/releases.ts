@@ -6,14 +6,16 @@ export const RELEASES = {
   '0.4.0': '8cc8f944e27c352fb1edc1222daf52a5c7358d82',
   /** The last whose restore reads start scripts in its own way. */
   '0.5.0': 'a1b2a0647b2e69ab6d9cb86b3a4fb32b8b623449',
+  /** The benchmark's slow CPU is calibrated with it. */
   '0.9.0': '47768adeeb6c6b5e270bdd47784ef93bc973b5f5',
+  '0.10.0': 'fe7ad2d62aacfaa2c59c5f82dfbda754fb500450',
 } as const;
 
-export const LATEST_VERSION = '0.9.0';
+export const LATEST_VERSION = '0.10.0';
 
 /**
- * Upgrades and rollbacks are tested with this release. The older ones are built only by the scenarios that finish their
- * restores. Everything else that they stored is in test/fixtures/stored.
+ * Upgrades and rollbacks are tested with this release. The older ones are built only by the benchmark, and by the
+ * scenarios that finish their restores. Everything else that they stored is in test/fixtures/stored.
  */
 export const LATEST_RELEASE = RELEASES[LATEST_VERSION];
 
