@@ -8,7 +8,7 @@ import {
   type ClusterSnapshot,
   type ParsedGuardObject,
 } from '../kubernetes/guards/cluster-reader.ts';
-import { listProtectedClaims, toDeletionProtector } from '../kubernetes/guards/deletion-protection.ts';
+import { listReviewedClaims, toDeletionProtector } from '../kubernetes/guards/deletion-protection.ts';
 import { parseGuard, parseSelector, guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import { guardSpec } from '../kubernetes/guards/guard-resource-schema.ts';
 import { isNamespaceTerminating } from '../kubernetes/guards/protection.ts';
@@ -76,7 +76,7 @@ export async function readClaim(
   const guardObjects = allGuardObjects.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   if (guardObjects.length === 0) return NOT_GUARDED;
   if (await isNamespaceTerminating(lookupApi, namespace, remainingMs())) return NOT_GUARDED;
-  const protector = guardObjects.find((guard) => listProtectedClaims(guard).some(({ uid }) => uid === claimUid));
+  const protector = guardObjects.find((guard) => listReviewedClaims(guard).some(({ uid }) => uid === claimUid));
   const context = { request, reader, lookupApi, guardObjects, protector, remainingMs };
   const snapshot = await readByPods(context);
   if (protector === undefined) return snapshot ?? readUnusedClaim(context);

@@ -780,3 +780,11 @@ test('advises to remove the deleted owner of the PVCs, not to replace their heal
   const { message } = await answerTo('data-etcd-1');
   expect(message).toMatch(/Next: .*\n {2}kubectl patch pvc data-etcd-0 data-etcd-1 data-etcd-2 .*\nOverride/);
 });
+
+test('leaves a PVC whose record has no member to the admission policy', async () => {
+  const volumes = { 'uid-of-data-etcd-2': { pod: 'etcd-2', claim: 'data-etcd-2', spare: true } };
+  api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } }, status: { volumes } }));
+  for (const pod of PODS) etcd.stop(pod);
+  expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
+  expect((await answerTo('data-etcd-2', reader, 30_000, GARBAGE_COLLECTOR)).is).toBe('allowed');
+});

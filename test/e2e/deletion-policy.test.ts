@@ -1,5 +1,5 @@
 import { execa } from 'execa';
-import { delimiter, dirname } from 'node:path';
+import { basename, delimiter, dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
 import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../src/decision/rules/break-glass.ts';
@@ -97,12 +97,19 @@ async function addEtcd(namespace: string, name: string, setup: Setup): Promise<E
 }
 
 const RECORD = { pod: 'etcd-0', member: 'a1', clusterId: 'c1', raftIndex: '7' };
+/** Turns a record into that of a member which has never answered. */
+const NO_MEMBER = { member: undefined, clusterId: undefined, raftIndex: undefined };
 
 /** Returns the policy's refusal of a dry run, or an empty string. */
 async function tryDelete(path: string, client = api.admin): Promise<string> {
   const refusal = await client.delete(path, { dryRun: ['All'] }).then(() => '', String);
   if (refusal !== '' && !DENIED.test(refusal)) throw new Error(refusal);
   return refusal.split(DENIED).at(-1) ?? '';
+}
+
+async function tryDeleteAs(user: string, path: string): Promise<string> {
+  const client = await api.createClient({ user, groups: ['system:masters'] });
+  return tryDelete(path, client).finally(() => client.close());
 }
 
 async function listRefused(etcd: Etcd, client = api.admin): Promise<readonly string[]> {
@@ -206,6 +213,18 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
     ['beside a voter and a learner', withVoters([DOWN, HEALTHY, { ...HEALTHY, member: { role: 'Learner' } }]), TOO_FEW],
     ['beside members of another cluster', downBeside({ ...HEALTHY, record: { clusterId: 'c2' } }), LAST_COPY],
     ['beside members without a PVC', downBeside({ ...HEALTHY, record: { claim: undefined } }), LAST_COPY],
+    // An expression that reads a missing field fails, and the policy then allows the request.
+    [
+      'that has the last good copy, beside a record without member',
+      withVoters([{ ...DOWN, raftIndex: 8 }, HEALTHY, { ...HEALTHY, record: NO_MEMBER }]),
+      LAST_COPY,
+    ],
+    [
+      'of a member that is down, beside a record without member',
+      withVoters([DOWN, HEALTHY, { ...HEALTHY, record: NO_MEMBER }]),
+      PASSES,
+    ],
+    ['of a healthy member, with the mark spare', withVoters([{ ...HEALTHY, record: { spare: true } }, HEALTHY]), RETRY],
     ['beside a raft index with more digits', downBeside({ ...HEALTHY, raftIndex: 10 }), PASSES],
     ['with the highest raft index that can be stored', withIndexes('9'.repeat(20), '7'), LAST_COPY],
     [
@@ -253,6 +272,68 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
     await settle();
     expect(await tryDelete(etcd.claim)).toMatch(LAST_COPY);
     await api.admin.patch(`${etcd.guard}/status`, { status: { volumes: null } });
+  });
+});
+
+const NEEDS_SECRETS = {
+  conditions: [
+    { type: 'Accepted', status: 'False', reason: 'NeedsSecrets', message: '', lastTransitionTime: LAST_CHECK },
+  ],
+};
+/** The PVC of an etcd cluster for which etcd-guard has no credentials. Its namespace has no label. */
+const IN_USE: Setup = { labels: {}, status: NEEDS_SECRETS, record: NO_MEMBER };
+
+describe('the deletion protection policy, for a PVC whose record has no member', { timeout: 120_000 }, () => {
+  const SPARE: Setup = { ...IN_USE, record: { ...NO_MEMBER, spare: true } };
+  const LOST: Setup = { ...IN_USE, phase: 'Lost' };
+  const OF_POD = { ownerReferences: [{ apiVersion: 'v1', kind: 'Pod', name: 'etcd-0', uid: 'scaled-away' }] };
+  const PASSES = /^$/;
+  const NOT_SPARE = /no credentials for this etcd cluster\. .*no Ready pod uses it.* retry for a minute.* Reason: Del/;
+  const NO_SCALE_DOWN =
+    /no credentials for this etcd cluster\. The garbage collector .* after a scale-down.* Reason: Del/;
+  const NEVER_ANSWERED = /member has never answered it\. .* Reason: DeletionProtected/;
+
+  test.each<[string, Setup, user: RegExp, collector: RegExp]>([
+    ['that is in use', IN_USE, NOT_SPARE, NO_SCALE_DOWN],
+    ['that is in use, in a labelled namespace', { ...IN_USE, labels: { [LABEL]: 'auto' } }, NOT_SPARE, NO_SCALE_DOWN],
+    ['that is spare', SPARE, PASSES, NO_SCALE_DOWN],
+    [
+      'that is spare, and whose owner is deleted',
+      { ...SPARE, claim: { ownerReferences: [SET] } },
+      PASSES,
+      NO_SCALE_DOWN,
+    ],
+    ['that is spare after a scale-down', { ...SPARE, claim: OF_POD }, PASSES, PASSES],
+    ['that is not spare after a scale-down', { ...IN_USE, claim: OF_POD }, NOT_SPARE, NOT_SPARE],
+    ['that is Lost', LOST, PASSES, NO_SCALE_DOWN],
+    ['that is Lost after a scale-down', { ...LOST, claim: OF_POD }, PASSES, PASSES],
+    ['with break-glass', { ...IN_USE, ...breakGlass('x') }, PASSES, PASSES],
+    ['with an expired break-glass', { ...IN_USE, ...breakGlass('x', '2020-01-01T00:00:00Z') }, /ended at/, /ended at/],
+    ['without deletion protection', { ...IN_USE, policy: { deletionProtection: false } }, PASSES, PASSES],
+    ['in a namespace labelled disabled', { ...IN_USE, labels: { [LABEL]: 'disabled' } }, PASSES, PASSES],
+    ['behind a blocked port', { record: NO_MEMBER }, NEVER_ANSWERED, NEVER_ANSWERED],
+    [
+      'with "etcd" in its name, beside members that answer and have a leader',
+      withVoters([{ ...DOWN, record: NO_MEMBER }, HEALTHY, HEALTHY], { name: 'data-etcd-0' }),
+      NEVER_ANSWERED,
+      NEVER_ANSWERED,
+    ],
+  ])('decides about one %s, for a user and for the garbage collector', async (_what, setup, user, collector) => {
+    const etcd = await createEtcd(setup);
+    await settle();
+    expect(await tryDelete(etcd.claim)).toMatch(user);
+    expect(await tryDeleteAs(GARBAGE_COLLECTOR, etcd.claim)).toMatch(collector);
+    expect(await tryDeleteAs(CONTROLLER_MANAGER, etcd.claim)).toMatch(collector);
+  });
+
+  test.each([
+    ['kubectl annotate', ['namespace', 'guard']],
+    ['kubectl patch etcdguard', []],
+  ])('keeps the namespace and the EtcdGuard too, and after its "%s" refuses only %j', async (command, kinds) => {
+    const etcd = await createEtcd({ ...IN_USE, status: { ...NEEDS_SECRETS, lastCheckTime: new Date().toISOString() } });
+    await expectRefused(etcd);
+    await paste(await tryDelete(etcd.claim), command);
+    await expectRefused(etcd, kinds);
   });
 });
 
@@ -339,8 +420,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     const etcd = await createEtcd(setup);
     await settle();
     for (const user of [GARBAGE_COLLECTOR, CONTROLLER_MANAGER]) {
-      const collector = await api.createClient({ user, groups: ['system:masters'] });
-      const refusal = await tryDelete(etcd.claim, collector).finally(() => collector.close());
+      const refusal = await tryDeleteAs(user, etcd.claim);
       expect(refusal).toMatch(isKept ? /its member is not known to be removed from etcd/ : /^$/);
     }
   });
@@ -348,9 +428,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
   test('tells Argo CD, whose refused prune holds up a revert, how to start etcd again', async () => {
     const etcd = await createEtcd();
     await expectRefused(etcd);
-    const user = 'system:serviceaccount:argocd:argocd-application-controller';
-    const client = await api.createClient({ user, groups: ['system:masters'] });
-    const refusal = await tryDelete(etcd.claim, client).finally(() => client.close());
+    const refusal = await tryDeleteAs('system:serviceaccount:argocd:argocd-application-controller', etcd.claim);
     expect(refusal).toMatch(/sync once without pruning.* To delete only this PVC/);
     expect(await tryDelete(etcd.claim)).not.toContain('Argo CD');
   });
@@ -458,9 +536,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
   test('tells the garbage collector how to remove the owner of a PVC', async () => {
     const etcd = await createEtcd({ claim: { ownerReferences: [SET] } });
     await expectRefused(etcd);
-    const collector = await api.createClient({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
-    const refusal = await tryDelete(etcd.claim, collector).finally(() => collector.close());
-    await paste(refusal, 'kubectl patch pvc');
+    await paste(await tryDeleteAs(GARBAGE_COLLECTOR, etcd.claim), 'kubectl patch pvc');
     expect((await api.admin.get(etcd.claim)).metadata).not.toHaveProperty('ownerReferences');
   });
 
@@ -473,17 +549,36 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     expect(await readCheck()).toEqual({});
   });
 
+  test('only warns in audit mode, and says if etcd-guard has no credentials', async () => {
+    const etcds = [await createEtcd(), await createEtcd(IN_USE)];
+    await settle();
+    await installChart(api, ['mode=audit']);
+    await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
+    const readWarnings = () =>
+      Promise.all(
+        etcds.map(async ({ namespace }) => {
+          const args = ['delete', 'pvc', 'data-etcd-0', '-n', basename(namespace), '--dry-run=server'];
+          return (await api.kubectl(...args)).stderr.trim();
+        }),
+      );
+    await expect
+      .poll(readWarnings, POLL)
+      .toEqual([
+        expect.stringMatching(/^Warning: .*would deny this request \(DeletionProtected\): .* shop-\d+\/etcd\.$/),
+        expect.stringMatching(/^Warning: .*would deny .* because it has no credentials for this etcd cluster\.$/),
+      ]);
+    for (const etcd of etcds) await expectRefused(etcd, []);
+  });
+
   test('stays through the off switch, and ends with helm uninstall', async () => {
+    await installChart(api, [NO_DELETION_PROTECTION, 'crds.keep=false']);
     const etcd = await createEtcd();
-    await expectRefused(etcd);
+    await expect.poll(() => tryDelete(etcd.namespace), POLL).not.toBe('');
     expect(await api.kubectl(...readOffSwitchArguments())).toMatchObject({ exitCode: 0 });
     // A deleted binding would still refuse for a second.
     await expect(api.admin.get(`${ADMISSION}/validatingadmissionpolicybindings/${POLICY}`)).resolves.toBeDefined();
     expect(await listRefused(etcd)).toEqual(KINDS);
 
-    await installChart(api, [NO_DELETION_PROTECTION, 'crds.keep=false']);
-    await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
-    await expect.poll(() => tryDelete(etcd.namespace), POLL).not.toBe('');
     const uninstall = ['uninstall', 'etcd-guard', '-n=etcd-guard', '--wait', '--timeout=60s'];
     await execa(await findHelmBinary(), [...uninstall, `--kubeconfig=${api.kubeconfig}`]);
     await expect.poll(() => tryDelete(etcd.namespace), POLL).toBe('');

@@ -63,11 +63,6 @@ variables:
       variables.hasBreakGlassReason &&
       (!('etcd-guard.io/break-glass-until' in variables.annotations) ||
       variables.isBreakGlassEndValid && timestamp(variables.breakGlassEnd.upperAscii()) > timestamp(variables.lastCheckTime))
-  # The garbage collector retries forever, and would find a moment in which the member or etcd-guard is down.
-  - name: isKeptFromCollector
-    expression: >-
-      variables.isGarbageCollector &&
-      !variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false)
   - name: waitsForGuard
     expression: >-
       {{- include "etcd-guard.cel.claimWaitsForGuard" . | nindent 6 }}
@@ -75,6 +70,17 @@ variables:
     expression: variables.guard.status.volumes
   - name: record
     expression: variables.volumes[variables.target.metadata.uid]
+  # A record has no member, cluster id or raft index until its member has answered etcd-guard.
+  - name: hasAnswered
+    expression: has(variables.record.member)
+  - name: isRemoved
+    expression: variables.record.?removed.orValue(false)
+  # The garbage collector retries forever, and would find a moment in which the member or etcd-guard is down. Where no
+  # removal can be seen, it gets only a PVC that a scale-down has given to its pod.
+  - name: isKeptFromCollector
+    expression: >-
+      variables.isGarbageCollector && !(variables.hasAnswered ? variables.isRemoved :
+      variables.target.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Pod'))
   - name: healthyVoters
     expression: >-
       variables.guard.status.?members.orValue([]).filter(one,
@@ -86,7 +92,7 @@ variables:
   # the CRD accepts, and the policy ignores an expression that fails.
   - name: isDataOnHealthyVoter
     expression: >-
-      variables.volumes.exists(uid, has(variables.volumes[uid].claim) &&
+      variables.volumes.exists(uid, has(variables.volumes[uid].claim) && has(variables.volumes[uid].member) &&
       variables.volumes[uid].member in variables.healthyVoters &&
       variables.volumes[uid].clusterId == variables.record.clusterId &&
       (size(variables.volumes[uid].raftIndex) == size(variables.record.raftIndex) ?
@@ -94,7 +100,7 @@ variables:
       size(variables.volumes[uid].raftIndex) > size(variables.record.raftIndex)))
   - name: isSpare
     expression: >-
-      variables.record.?removed.orValue(false) ||
+      variables.isRemoved ||
       !(variables.record.member in variables.healthyVoters) && variables.hasHealthyQuorum && variables.isDataOnHealthyVoter
   # The remaining variables are used in the messages. The API server accepts no line break in a message, so each
   # message names its reason before its commands.
@@ -113,6 +119,11 @@ variables:
       ' --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\''
   - name: claim
     expression: "'pvc ' + variables.target.metadata.name + ' -n ' + request.namespace"
+  - name: whyUnknown
+    expression: >-
+      'etcd-guard can\'t tell whether other members have that data, because ' +
+      (variables.guard.status.?conditions.orValue([]).exists(one, one.?reason.orValue('') == 'NeedsSecrets') ?
+      'it has no credentials for this etcd cluster' : 'the PVC\'s member has never answered it')
   # The printed override takes its end from the user's clock. If that is late, the override has ended when it is set.
   - name: breakGlassProblem
     expression: >-
@@ -150,23 +161,31 @@ validations:
       Reason: DeletionProtected. To leave them unprotected, first ' + variables.lift
       {{- end }}
   # While etcd has a leader, a member can be replaced. A PVC whose webhook fails closed is left to that webhook, which
-  # asks etcd. Any other PVC reaches its webhook only if the last status shows that etcd can spare it.
+  # asks etcd. Any other PVC reaches its webhook only if the last status shows that etcd can spare it. No
+  # webhook knows a member that has never answered, so the status alone decides on its PVC.
   - expression: >-
       !variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() ||
       variables.isNamespaceTerminating ||
       variables.hasBreakGlass ||
       !variables.isKeptFromCollector &&
       (variables.target.?status.?phase.orValue('') == 'Lost' ||
-      has(variables.guard.status.leader) && variables.isReviewed && (variables.waitsForGuard || variables.isSpare))
+      (variables.hasAnswered ?
+      has(variables.guard.status.leader) && variables.isReviewed && (variables.waitsForGuard || variables.isSpare) :
+      variables.record.?spare.orValue(false)))
     reason: Forbidden
     messageExpression: >-
       {{- if eq .Values.mode "audit" }}
       'etcd-guard (audit mode) would deny this request (DeletionProtected): this PVC has data of ' +
-      variables.cluster + '.'
+      variables.cluster + (variables.hasAnswered ? '' : ', and ' + variables.whyUnknown) + '.'
       {{- else }}
       'This PVC has data of ' + variables.cluster + ', which has deletion protection, and ' +
-      (!has(variables.guard.status.leader) &&
-      variables.guard.status.volumes[?variables.target.metadata.uid].?removed.orValue(false) ?
+      (!variables.hasAnswered ? variables.whyUnknown + '. ' +
+      (variables.isKeptFromCollector ? 'The garbage collector can delete such a PVC only after a scale-down. ' :
+      'The PVC can be deleted once no Ready pod uses it, while most of etcd\'s pods are Ready and use most of its PVCs.
+      If its pod has just failed or been removed, retry for a minute. If most members are down, keep their PVCs, undo any
+      scale-down, and follow docs/repair/lost-quorum.md instead. ') +
+      'To let etcd-guard ask etcd, see docs/protect/auto-protect.md#with-and-without-credentials. ' :
+      !has(variables.guard.status.leader) && variables.isRemoved ?
       'is stopped or has no leader. That data belongs to a removed member, and is the last copy only if the other
       members have lost theirs. If you added its pod to etcd again, it has to start empty. Delete the PVC with
       --wait=false, and then the pod. The PVC and the pod each need the override. ' :

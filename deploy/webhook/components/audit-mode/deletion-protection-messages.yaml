@@ -23,4 +23,4 @@
   path: /spec/validations/2/messageExpression
   value: >-
     'etcd-guard (audit mode) would deny this request (DeletionProtected): this PVC has data of ' +
-    variables.cluster + '.'
+    variables.cluster + (variables.hasAnswered ? '' : ', and ' + variables.whyUnknown) + '.'
