@@ -333,7 +333,7 @@ describe('the deletion protection policy, for a PVC whose record has no member',
     const etcd = await createEtcd({ ...IN_USE, status: { ...NEEDS_SECRETS, lastCheckTime: new Date().toISOString() } });
     await expectRefused(etcd);
     await paste(await tryDelete(etcd.claim), command);
-    await expectRefused(etcd, kinds);
+    await expect.poll(() => listRefused(etcd), POLL).toEqual(kinds);
   });
 });
 
