@@ -4,6 +4,7 @@ import type { OverallHealth } from './weaknesses.ts';
 import type { NamespacedName } from '../kubernetes/guards/names.ts';
 import { isAutoMade, hasSeenQuorumOrIsSuspended, mayBeSuperseded } from '../kubernetes/guards/auto-made.ts';
 import type { WatchedGuard } from '../kubernetes/guards/watched-guard.ts';
+import { listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
 import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { KubernetesApi, KubernetesObject } from '../kubernetes/api/api.ts';
 import { Informer, type InformerEvents } from '../kubernetes/api/informer.ts';
@@ -25,8 +26,10 @@ export interface CachedGuard extends NamespacedName, WatchedGuard, KnownGuard {
   readonly autoMade: boolean;
   /** True if the guard has seen a quorum or is suspended. */
   readonly hasSeenQuorumOrIsSuspended: boolean;
-  /** The keys of `status.volumes`. */
+  /** The keys of those entries of `status.volumes` whose members have answered. */
   readonly volumeUids: readonly string[];
+  /** The uids of the claims that its deletion protection keeps. */
+  readonly protectedClaimUids: readonly string[];
   /** The cluster's health according to the stored status. It is `trouble` (needs attention) if Accepted is False. */
   readonly overallHealth: OverallHealth;
 }
@@ -62,6 +65,7 @@ export function toCachedGuard(object: KubernetesObject): CachedGuard {
     autoMade,
     hasSeenQuorumOrIsSuspended: hasSeenQuorumOrIsSuspended({ object }),
     volumeUids,
+    protectedClaimUids: listProtectedClaims(object).map((claim) => claim.uid),
     overallHealth,
   };
 }

@@ -129,8 +129,9 @@ export class AutoProtectController {
     else this.#findings.set(namespace, findings);
   }
 
-  #isEventDue({ reason, involvedObject }: Finding, previous: Finding | undefined): boolean {
+  #isEventDue({ reason, involvedObject, keepsOnlyData }: Finding, previous: Finding | undefined): boolean {
     if (previous === undefined || buildFindingEvent(previous)?.reason !== reason) return true;
+    if (isUnprotected(reason) && previous.keepsOnlyData !== keepsOnlyData) return true;
     const recordedAt = this.#recordedAt.get(involvedObject.uid ?? '') ?? -Infinity;
     return isUnprotected(reason) && performance.now() - recordedAt >= REPUBLISH_MS;
   }

@@ -1,3 +1,4 @@
+import { isDataOnly } from '../../kubernetes/guards/data-only.ts';
 import type { AnyObject } from '../../objects/metadata.ts';
 import type { Pod } from '../../objects/pod.ts';
 import { PROTECT_LABEL, type ReconcileResult } from './findings.ts';
@@ -38,11 +39,12 @@ export function isOptedOut({ metadata }: AnyObject): boolean {
 }
 
 /**
- * Auto-protect labels a namespace before it creates a guard. So if a guard exists without the label, it was removed.
+ * Auto-protect labels a namespace before it creates a guard, unless the guard is data-only. So if another guard exists
+ * without the label, it was removed.
  */
 export function isLabelRemoved({ name, namespace, autoGuards }: NamespaceState): boolean {
   const hasLabel = namespace.metadata.labels?.[PROTECT_LABEL] !== undefined;
-  return !hasLabel && autoGuards.length > 0 && !SYSTEM_NAMESPACES.has(name);
+  return !hasLabel && autoGuards.some(({ object }) => !isDataOnly(object)) && !SYSTEM_NAMESPACES.has(name);
 }
 
 /** Returns `LabelRemoved` if the namespace's label was removed, or has a value that no webhook selects. */

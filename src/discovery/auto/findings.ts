@@ -1,7 +1,7 @@
 import type { ApiError } from '../../kubernetes/api/api.ts';
 import type { NamespacedName } from '../../kubernetes/guards/names.ts';
 import { formatNames } from '../../decision/messages/format.ts';
-import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
+import { describeLocalInit, formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { MESH_LINK } from '../../decision/messages/proxy.ts';
 import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { NewEvent } from '../../webhook/admission/events.ts';
@@ -25,7 +25,7 @@ export const UNPROTECTED_MESSAGES = {
   NotReached: (etcd) =>
     `no quorum of its members has answered yet. A NetworkPolicy, or a service mesh or proxy (${MESH_LINK}), may block etcd-guard. See why: kubectl describe etcdguard ${etcd.name} -n ${etcd.namespace}`,
   NeedsSecrets: (etcd, otherCause) =>
-    `${otherCause === '' ? '' : `${otherCause}. Otherwise, `}connecting to it needs a Secret that etcd-guard may not read. Either ${describeChartUpgrade('autoProtect.secrets=true')}, or run: ${formatInitCommand(etcd)}`,
+    `${otherCause === '' ? '' : `${otherCause}. Otherwise, `}connecting to it needs a Secret that etcd-guard may not read. Either ${describeChartUpgrade('autoProtect.secrets=true')}, or ${describeLocalInit(etcd)}`,
   UnknownConnection: (_, why) => why,
   HostNetwork: (etcd) =>
     `its pods are on the host network, which auto-protect does not connect to. Protect it with: ${formatInitCommand(etcd)}`,
@@ -82,6 +82,10 @@ export interface Finding extends ReconcileResult {
   readonly involvedObject: ObjectReference;
   /** The number of the etcd's pods. */
   readonly podCount: number;
+  /** True if the etcd's guard is data-only. */
+  readonly isDataOnly?: boolean;
+  /** True if the etcd's guard has never seen a quorum, but its deletion protection keeps PVCs. */
+  readonly keepsOnlyData?: boolean;
 }
 
 export function isUnprotected(reason: string): reason is keyof typeof UNPROTECTED_MESSAGES {
@@ -89,7 +93,13 @@ export function isUnprotected(reason: string): reason is keyof typeof UNPROTECTE
 }
 
 /** Builds the Event for a finding. Returns null if the finding gets none. */
-export function buildFindingEvent({ involvedObject, reason, why = '', error }: Finding): NewEvent | null {
+export function buildFindingEvent({
+  involvedObject,
+  reason,
+  why = '',
+  error,
+  keepsOnlyData,
+}: Finding): NewEvent | null {
   // `GuardRefused` has an `error` only if the API server's failure is transient. Such a failure is only logged.
   if (reason === 'GuardRefused' && error !== undefined) return null;
   const event = { involvedObjects: [involvedObject], reason, action: 'Discovered' } as const;
@@ -107,7 +117,10 @@ export function buildFindingEvent({ involvedObject, reason, why = '', error }: F
   }
   const explanation = isUnprotected(reason) ? UNPROTECTED_MESSAGES[reason]?.(involvedObject, why) : undefined;
   if (explanation === undefined) return null;
-  return { ...event, type: 'Warning', message: `This etcd is not protected: ${explanation}` };
+  const summary = keepsOnlyData
+    ? `EtcdGuard ${involvedObject.name} keeps only the data of this etcd. The leader and the quorum are not protected`
+    : 'This etcd is not protected';
+  return { ...event, type: 'Warning', message: `${summary}: ${explanation}` };
 }
 
 /** The reasons of the Events whose messages say that an etcd is protected. */

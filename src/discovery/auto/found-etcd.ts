@@ -1,6 +1,7 @@
 import { getQuorumSize } from '../../decision/cluster-view.ts';
 import type { KubernetesObject, Stored } from '../../kubernetes/api/api.ts';
 import { matchesLabels, type LabelSelector } from '../../kubernetes/guards/label-selector.ts';
+import { listCertainClaims } from '../../kubernetes/members/claims.ts';
 import { findCondition, toLivePod, getMemberPort } from '../../kubernetes/members/live-pod.ts';
 import { getLabels } from '../../kubernetes/members/member.ts';
 import type { OwnerReference } from '../../objects/metadata.ts';
@@ -50,6 +51,13 @@ export function mayHaveQuorum({ pods, replicas }: FoundEtcd): boolean {
 /** Returns, for each pod, the port that a guard would connect to if `members.port` is not set. */
 export function getPodPorts({ pods }: FoundEtcd): readonly number[] {
   return pods.flatMap((pod) => toLivePod(pod) ?? []).map((pod) => getMemberPort({ members: {} }, pod));
+}
+
+/** True if a guard could record a PVC of the etcd without asking its members. */
+export function hasCertainClaims({ pods }: FoundEtcd): boolean {
+  return pods
+    .flatMap((pod) => toLivePod(pod) ?? [])
+    .some((pod) => listCertainClaims(pod, getMemberPort({ members: {} }, pod)).length > 0);
 }
 
 /** Returns the pods, or the template if there are none. */

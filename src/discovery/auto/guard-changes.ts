@@ -23,7 +23,7 @@ import {
 import type { QuorumPolicy } from './quorum-policy.ts';
 
 /** An EtcdGuard that passed validation, both as stored and as parsed. */
-interface ValidGuard {
+export interface ValidGuard {
   readonly object: KubernetesObject;
   readonly guard: EtcdGuard;
 }
@@ -50,7 +50,7 @@ export async function discoverChanges(
 }
 
 /** Returns the selector that the guard should have. It also replaces a stored selector that is not exact. */
-function chooseSelector(etcd: FoundEtcd, guard: EtcdGuard): LabelSelector {
+export function chooseSelector(etcd: FoundEtcd, guard: EtcdGuard): LabelSelector {
   const current = guard.spec.selector;
   // A recreated StatefulSet has no pods until it adopts the orphaned ones, which the current selector protects.
   if (etcd.pods.length === 0 || selectsMembersOutside(etcd, guard)) return current;

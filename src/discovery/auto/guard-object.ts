@@ -23,6 +23,8 @@ export interface DiscoveredFields {
   readonly handOff?: readonly string[];
   /** The revision of the etcd's pod settings (`FoundEtcd.revision`) when the connection was discovered. */
   readonly revision?: string;
+  /** The mark that `isDataOnly` reads. Like `revision`, it is stored only in the annotation. False removes it. */
+  readonly dataOnly?: boolean;
 }
 
 /** The fields that follow from the etcd, and the one that follows from a flag of etcd-guard. */
@@ -85,7 +87,7 @@ export function isOutdated(guard: KubernetesObject, { revision }: FoundEtcd): bo
 export function buildUpdatePatch(
   guard: KubernetesObject,
   etcd: FoundEtcd | null,
-  { revision, deletionProtection, ...discovered }: WantedFields,
+  { revision, dataOnly, deletionProtection, ...discovered }: WantedFields,
 ) {
   const lastWritten = parseJsonAnnotation(guard, DISCOVERED_ANNOTATION);
   const { selector, members, policy } = rawGuard.parse(guard).spec;
@@ -100,12 +102,13 @@ export function buildUpdatePatch(
   const shutdown = policy['shutdown'] === undefined ? { shutdown: FIXED_POLICY.shutdown } : {};
   const policyChanges = { ...shutdown, ...protection.policy };
   const hasChanges = changes.length > 0 || Object.keys({ ...shutdown, ...protection.written }).length > 0;
-  if (!hasChanges && hasOwners(guard, owners)) return null;
+  if (!hasChanges && dataOnly !== false && hasOwners(guard, owners)) return null;
   const annotationValue = {
     ...lastWritten,
     ...Object.fromEntries(changes),
     ...protection.written,
     ...(revision && { revision }),
+    ...(dataOnly === false && { dataOnly: undefined }),
     ...(etcd?.owner && { owner: etcd.owner.uid }),
   };
   const patches = changes.map(([key, value]) => [key, buildMergePatch(live[key], value)]);

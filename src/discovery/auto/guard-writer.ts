@@ -24,7 +24,7 @@ const WRITE_OPTIONS = { fieldManager: 'etcd-guard-auto-protect', timeoutMs: REQU
 
 /** Writes EtcdGuards during one reconcile of a namespace, and logs each write. A failure rejects with an ApiError. */
 export class GuardWriter {
-  readonly #namespace: Stored<Namespace>;
+  #namespace: Stored<Namespace>;
   readonly #context: WriterContext;
   #createdCount = 0;
 
@@ -38,14 +38,14 @@ export class GuardWriter {
     return this.#createdCount;
   }
 
-  /** Creates a guard. First sets PROTECT_LABEL on the namespace, unless the namespace already has that label. */
-  async create(name: string, guard: Json): Promise<void> {
+  /** Creates a guard. If it needs the webhooks, first labels the namespace. */
+  async create(name: string, guard: Json, { needsLabel }: { readonly needsLabel: boolean }): Promise<void> {
     // Start with a dry run: a quota or a policy may reject the guard, and then the namespace must stay unlabelled.
     await this.#api.create(this.#guardResource, guard, REQUEST_TIMEOUT_MS, {
       ...WRITE_OPTIONS,
       dryRun: true,
     });
-    if (this.#createdCount === 0) await this.labelNamespace();
+    if (needsLabel) await this.labelNamespace();
     this.#createdCount += 1;
     await this.#api.create(this.#guardResource, guard, REQUEST_TIMEOUT_MS, WRITE_OPTIONS);
     this.#logWrite(name, 'create');
@@ -78,7 +78,8 @@ export class GuardWriter {
     const { name, labels, resourceVersion } = this.#namespace.metadata;
     if (labels?.[PROTECT_LABEL] !== undefined) return this.#namespace;
     const metadata = { resourceVersion, labels: { [PROTECT_LABEL]: 'auto' } };
-    return this.#api.patch(NAMESPACES, name, { metadata }, WRITE_OPTIONS);
+    this.#namespace = await this.#api.patch(NAMESPACES, name, { metadata }, WRITE_OPTIONS);
+    return this.#namespace;
   }
 
   get #guardResource() {

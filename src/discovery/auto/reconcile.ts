@@ -1,5 +1,7 @@
 import { ApiError, isTransient, orApiError } from '../../kubernetes/api/api.ts';
 import { formatNames } from '../../text/names.ts';
+import { isDataOnly } from '../../kubernetes/guards/data-only.ts';
+import { listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
 import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
 import type { Pod } from '../../objects/pod.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
@@ -18,9 +20,9 @@ import {
   type Finding,
   type ReconcileResult,
 } from './findings.ts';
-import { discoverChanges, reportsNoLeader } from './guard-changes.ts';
+import { chooseSelector, discoverChanges, reportsNoLeader, type ValidGuard } from './guard-changes.ts';
 import { GuardWriter, type WriterContext } from './guard-writer.ts';
-import { buildGuard, buildUserGuardPatch, buildUpdatePatch } from './guard-object.ts';
+import { buildGuard, buildUserGuardPatch, buildUpdatePatch, type DiscoveredFields } from './guard-object.ts';
 import type { LabelBackoff } from './label-backoff.ts';
 import { listLeftoverGuards, reconcileLeftoverGuard } from './leftover-guards.ts';
 import { isTooLarge, readBoundedSecrets } from './list-size-limit.ts';
@@ -37,6 +39,7 @@ import {
   buildBaseSelector,
   buildGuardSelector,
   getPodsOrTemplate,
+  hasCertainClaims,
   mayHaveQuorum,
   type FoundEtcd,
 } from './found-etcd.ts';
@@ -56,6 +59,8 @@ export interface ReconcileContext extends WriterContext {
   /** The value of `policy.deletionProtection` in auto-made guards. */
   readonly deletionProtection: boolean;
   readonly quorumPolicy: QuorumPolicy;
+  /** True in audit mode, in which deletion protection keeps nothing. */
+  readonly isAuditing?: boolean;
 }
 
 /**
@@ -119,7 +124,7 @@ class Reconciliation {
         });
         if (result === null) continue;
         const podCount = podsError === null ? etcd.pods.length : etcd.replicas;
-        findings.push({ ...result, involvedObject: toReference(etcd), podCount });
+        findings.push({ ...result, ...this.#describeGuard(etcd), involvedObject: toReference(etcd), podCount });
       } catch (error) {
         errors.push(error);
       }
@@ -165,10 +170,18 @@ class Reconciliation {
     return this.#state.autoGuards.find(({ object }) => object.metadata.name === metadata.name);
   }
 
+  /** Says that data is kept only once PVCs are recorded, because the API server may reject the records. */
+  #describeGuard(etcd: FoundEtcd): Pick<Finding, 'isDataOnly' | 'keepsOnlyData'> {
+    const { object, guard } = this.#findAutoGuard(etcd) ?? {};
+    if (object === undefined || guard?.hasSeenQuorum !== false) return {};
+    const keepsOnlyData = !this.#context.isAuditing && listProtectedClaims(object).length > 0;
+    return { ...(isDataOnly(object) && { isDataOnly: true }), ...(keepsOnlyData && { keepsOnlyData }) };
+  }
+
   /** Returns the state of an etcd whose namespace has too many pods or Secrets to read. Its guard is not changed. */
   async #getStateInLargeNamespace(etcd: FoundEtcd, error: ApiError): Promise<ReconcileResult | null> {
     const autoGuard = this.#findAutoGuard(etcd);
-    if (autoGuard === undefined) {
+    if (autoGuard === undefined || isDataOnly(autoGuard.object)) {
       const pods = getPodsOrTemplate(etcd);
       const needsGuard = await this.#needsGuard({ pods, replicas: etcd.replicas });
       return needsGuard ? { reason: 'NamespaceTooLarge', why: error.message, error } : null;
@@ -221,7 +234,7 @@ class Reconciliation {
   }
 
   async #discover(etcd: FoundEtcd): Promise<ChosenConnection | ReconcileResult> {
-    const obstacle = this.#findObstacle(etcd);
+    const obstacle = this.#findAutoGuard(etcd) === undefined ? this.#findObstacle(etcd) : null;
     if (obstacle !== null) return obstacle;
     const selector = buildGuardSelector(etcd);
     if (selector === null) return { reason: 'SharedLabels', why: nameOverlappingPods(etcd) };
@@ -235,15 +248,48 @@ class Reconciliation {
     if (etcd.owner === null) return { reason: 'NoStatefulSet' };
     if (this.#context.backoff.recordMissing(etcd.object.metadata.uid)) return { reason: 'GuardDeleted' };
     const connection = await this.#discoverNewEtcd(etcd);
-    if ('reason' in connection) return connection;
-    const quorum = Math.max(connection.voters ?? 0, etcd.replicas) < MIN_FAULT_TOLERANT_SIZE ? 'Warn' : 'Enforce';
-    const { deletionProtection } = this.#context;
-    const guard = buildGuard(etcd, { ...connection.fields, quorum, deletionProtection });
+    if (!('reason' in connection)) return this.#writeNewGuard(etcd, withQuorumPolicy(etcd, connection));
+    const selector = buildGuardSelector(etcd);
+    const canKeepData =
+      connection.reason === 'NeedsSecrets' && this.#context.deletionProtection && hasCertainClaims(etcd);
+    if (!canKeepData || selector === null) return connection;
+    return this.#writeNewGuard(etcd, withQuorumPolicy(etcd, { fields: { selector, dataOnly: true }, voters: null }));
+  }
+
+  async #writeNewGuard(etcd: FoundEtcd, fields: DiscoveredFields): Promise<ReconcileResult> {
+    const guard = buildGuard(etcd, { ...fields, deletionProtection: this.#context.deletionProtection });
     const { name, uid } = etcd.object.metadata;
-    const error = await orApiError(this.#writer.create(name, guard));
+    const error = await orApiError(this.#writer.create(name, guard, { needsLabel: fields.dataOnly !== true }));
     if (error instanceof ApiError) return toCreateFailure(error);
     this.#context.backoff.recordPresent(uid);
     return { reason: 'Pending' };
+  }
+
+  /**
+   * Looks for a connection as if the etcd had no guard, and reports the same. A connection is patched into the guard,
+   * which therefore keeps its records all the way to full protection.
+   */
+  async #updateDataOnlyGuard(etcd: FoundEtcd, { object, guard }: ValidGuard): Promise<ReconcileResult> {
+    const connection = await this.#discoverForDataOnlyGuard(etcd);
+    const [result, fields]: readonly [ReconcileResult, DiscoveredFields] =
+      'reason' in connection
+        ? [connection, { selector: chooseSelector(etcd, guard) }]
+        : [{ reason: 'Pending' }, { ...withQuorumPolicy(etcd, connection), dataOnly: false }];
+    const update = buildUpdatePatch(object, etcd, { ...fields, deletionProtection: this.#context.deletionProtection });
+    const error = update && (await orApiError(this.#writer.patch(object, update)));
+    if (!(error instanceof ApiError)) return result;
+    return 'reason' in connection ? { ...result, error } : toCreateFailure(error);
+  }
+
+  /** Returns a connection only once the namespace has the label that a connected guard needs. */
+  async #discoverForDataOnlyGuard(etcd: FoundEtcd): Promise<ChosenConnection | ReconcileResult> {
+    if (etcd.replicas === 0) return { reason: 'ScaledToZeroOrPaused' };
+    // A user guard is taking over, or the pods are not there yet.
+    if (!(await this.#needsGuard(etcd))) return { reason: 'Pending' };
+    const connection = findNamespaceLabelProblem(this.#state) ?? (await this.#discoverNewEtcd(etcd));
+    if ('reason' in connection) return connection;
+    const error = await orApiError(this.#writer.labelNamespace());
+    return error instanceof ApiError ? toCreateFailure(error) : connection;
   }
 
   async #updateGuard(
@@ -254,6 +300,7 @@ class Reconciliation {
     this.#context.backoff.recordPresent(etcd.object.metadata.uid);
     // `guard` is undefined if a user's edit has made the EtcdGuard's spec invalid. Its status already reports that.
     if (guard === undefined) return null;
+    if (isDataOnly(object)) return this.#updateDataOnlyGuard(etcd, { object, guard });
     const namespaceLabelProblem = findNamespaceLabelProblem(this.#state);
     const state = namespaceLabelProblem ?? getGuardState(etcd.replicas === 0, guard, takeover);
     const { quorumPolicy, deletionProtection } = this.#context;
@@ -276,6 +323,11 @@ class Reconciliation {
     await this.#writer.delete(object);
     this.#context.recordEvent(buildGuardRemovedEvent(toReference(etcd), cause));
   }
+}
+
+/** Returns the fields of a new connection, with the `policy.quorum` that suits the size of the etcd. */
+function withQuorumPolicy({ replicas }: FoundEtcd, { fields, voters }: ChosenConnection): DiscoveredFields {
+  return { ...fields, quorum: Math.max(voters ?? 0, replicas) < MIN_FAULT_TOLERANT_SIZE ? 'Warn' : 'Enforce' };
 }
 
 /** Names the pods outside the etcd that have its labels. A pod template has the name of its StatefulSet. */

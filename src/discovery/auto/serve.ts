@@ -29,8 +29,8 @@ export function serveKubernetes(context: AddOnContext): RunningAddOn {
   const { idleGuards } = metrics.add(metricDescriptions);
   metrics.onScrape(() => {
     idleGuards.reset();
-    for (const { involvedObject, reason } of getFindings()) {
-      if (IDLE_REASONS.has(reason))
+    for (const { involvedObject, reason, isDataOnly } of getFindings()) {
+      if (IDLE_REASONS.has(reason) || isDataOnly)
         idleGuards.set({ namespace: involvedObject.namespace, guard: involvedObject.name }, 1);
     }
   });
@@ -48,6 +48,7 @@ export function serveKubernetes(context: AddOnContext): RunningAddOn {
         ...autoProtect,
         readsAllSecrets,
         testConnection,
+        isAuditing: config.mode === 'audit',
         recordEvent: (event) => context.recordEvent(config.mode === 'audit' ? toAuditEvent(event) : event),
       });
     },

@@ -17,6 +17,7 @@ import {
   API_TIMEOUT_MS,
 } from '../api/api.ts';
 import { hasCredentials, hideHostNetworkIps, isAutoMade } from './auto-made.ts';
+import { DATA_ONLY_MESSAGE, isDataOnly } from './data-only.ts';
 import { ClaimCache } from '../members/claims.ts';
 import { Connections } from '../connections/connections.ts';
 import { readDataAtRisk, type DataRisk } from '../members/data-loss.ts';
@@ -146,7 +147,9 @@ export class ClusterReader {
     const claims = new ClaimCache(this.api, namespace, spec.selector);
     const [fetchedPods, connection] = await Promise.all([
       orApiError(this.#readPods(loadedGuard.guard, names, remainingMs())),
-      this.#connections.connectTo(loadedGuard.guard, remainingMs()),
+      isDataOnly(loadedGuard.object)
+        ? { failure: DATA_ONLY_MESSAGE, isTransient: false }
+        : this.#connections.connectTo(loadedGuard.guard, remainingMs()),
       target !== null && claims.prefetchSiblings(target, getMemberPort(spec, target), names, remainingMs()),
     ]);
     if (fetchedPods instanceof ApiError) return fetchedPods;

@@ -3,6 +3,9 @@ import type { KubernetesObject } from '../api/api.ts';
 import { DISCOVERED_ANNOTATION, isAutoMade } from './auto-made.ts';
 import { parseGuard } from './guard-resource.ts';
 
+/** Why a data-only guard does not ask its members. It says nothing about the PVCs, of which none may be recorded. */
+export const DATA_ONLY_MESSAGE = 'etcd-guard has no credentials for this etcd, and does not connect to it';
+
 /**
  * True if auto-protect created the guard only to keep PVCs, because connecting needs a Secret. Such a guard never
  * connects, and brings its namespace no label, so that nothing depends on the webhooks.

@@ -19,7 +19,7 @@ export type VolumeRecord = Readonly<z.output<typeof volumeRecordSchema>>;
  * An entry of `status.volumes` for a claim whose member has never answered. No review can judge such a claim, so the
  * admission policy alone decides on it.
  */
-export type ClaimOnlyRecord = Readonly<z.output<typeof claimOnlyRecordSchema>>;
+type ClaimOnlyRecord = Readonly<z.output<typeof claimOnlyRecordSchema>>;
 
 /**
  * An EtcdGuard's `status.volumes`. The key is the uid of the PersistentVolumeClaim, or the uid of the pod if the pod's
@@ -29,6 +29,9 @@ export type StoredRecords = Readonly<Record<string, VolumeRecord | ClaimOnlyReco
 
 /** The entries of `status.volumes` whose members have answered. */
 export type VolumeRecords = Readonly<Record<string, VolumeRecord>>;
+
+/** The entries of `status.volumes` whose members have never answered. */
+export type ClaimOnlyRecords = Readonly<Record<string, ClaimOnlyRecord>>;
 
 const storedRecordSchema = z.union([volumeRecordSchema, claimOnlyRecordSchema]);
 
@@ -47,7 +50,7 @@ export function parseVolumeRecords(guard: unknown): VolumeRecords {
 }
 
 /** Like `parseStoredRecords`, but returns only the entries whose members have never answered. */
-export function parseClaimOnlyRecords(guard: unknown): Readonly<Record<string, ClaimOnlyRecord>> {
+export function parseClaimOnlyRecords(guard: unknown): ClaimOnlyRecords {
   return parseEntries(guard, claimOnlyRecordSchema);
 }
 

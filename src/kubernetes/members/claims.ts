@@ -2,7 +2,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Mount } from '../../pods/volumes.ts';
 import type { PersistentVolumeClaim } from '../../objects/kinds.ts';
 import { nonEmpty } from '../../text/json.ts';
-import { listDataMounts } from './data-retention.ts';
+import { getDataRetention, getEtcdContainers, listDataMounts } from './data-retention.ts';
 import { readOwnerLifecycle } from './stateful-set-lifecycle.ts';
 import {
   ApiError,
@@ -44,6 +44,13 @@ export type ClaimStates = ReadonlyMap<string, ClaimState>;
 export function getClaimNames(pod: PodSnapshot, memberPort: number): readonly string[] {
   const mounts = listDataMounts(pod, memberPort);
   return [...new Set(mounts.flatMap((mount) => getClaimName(mount) ?? []))];
+}
+
+/** Returns the claims with the pod's data, if its spec shows both that it runs etcd and where the data is. */
+export function listCertainClaims(pod: PodSnapshot, memberPort: number): readonly string[] {
+  // TiKV's PD has etcd's ports and its --initial-cluster, but not --listen-client-urls.
+  const runsEtcd = getEtcdContainers(pod, memberPort).every(({ etcd }) => etcd.listenClientUrls !== null);
+  return runsEtcd && getDataRetention(pod, memberPort).kind === 'retained' ? getClaimNames(pod, memberPort) : [];
 }
 
 function getClaimName({ volume }: Mount): string | null {
