@@ -71,7 +71,7 @@ export function createControllers(context: ControllersContext) {
     onObserved({ namespace, name }, { view, voters, ...gauges }) {
       if (!lease.isHeld) return;
       gaugesByGuard.set(toObjectKey({ namespace, name }), { namespace, name, ...gauges });
-      metrics.recordCluster({ namespace, name }, view, voters);
+      if (view !== null) metrics.recordCluster({ namespace, name }, view, voters);
     },
     onFailed,
   });

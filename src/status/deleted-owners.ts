@@ -29,12 +29,14 @@ export async function readDeletedOwnerCondition(snapshot: Snapshot): Promise<Con
   });
   const claims = (await Promise.all(reads)).flat();
   if (claims.some(({ metadata }) => metadata.deletionTimestamp !== undefined)) return null;
-  const checks = claims.map(async (claim) =>
-    (await areAllOwnersDeleted(claim, snapshot)) ? [claim.metadata.name] : [],
-  );
-  const names = (await Promise.all(checks)).flat();
-  if (names.length === 0) return null;
-  const message = `the owner of ${formatNames(names)} is deleted, and the garbage collector keeps trying to delete these PVCs. To keep them, and let the owner's deletion finish, remove their owner references: \`${formatRemoveOwnersCommand(guard.namespace, names)}\`. To delete the data instead, see ${REMOVAL_PAGE}`;
+  const checks = claims.map(async (claim) => ((await areAllOwnersDeleted(claim, snapshot)) ? [claim.metadata] : []));
+  const orphans = (await Promise.all(checks)).flat();
+  if (orphans.length === 0) return null;
+  const names = orphans.map(({ name }) => name);
+  const waiting = orphans.some(({ ownerReferences = [] }) => ownerReferences.some(({ kind }) => kind === 'Pod'))
+    ? ' A scale-up waits as long as these PVCs belong to deleted pods.'
+    : '';
+  const message = `the owner of ${formatNames(names)} is deleted, and the garbage collector keeps trying to delete these PVCs.${waiting} To keep them, and let the owner's deletion finish, remove their owner references: \`${formatRemoveOwnersCommand(guard.namespace, names)}\`. To delete the data instead, see ${REMOVAL_PAGE}`;
   return buildFalseCondition('ClaimOwnerDeleted', message);
 }
 

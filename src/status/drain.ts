@@ -48,7 +48,7 @@ export async function reviewAfterEvictions(
     .filter((other) => isSameCluster(other, etcdPod) && isVerifiedAllow(other.dryRun))
     .map((other) => other.pod);
   const [first] = evictedPeers;
-  if (first === undefined || !isVerifiedAllow(dryRun)) return dryRun;
+  if (first === undefined || !isVerifiedAllow(dryRun) || dryRun.reason === 'NotGuarded') return dryRun;
   if (dryRun.via === 'webhook') {
     const message = `${pod.name} can be evicted now, but possibly not after ${first.name} has been evicted. That can't be checked from here.`;
     return { ...dryRun, decision: 'deny', reason: 'QuorumAtRisk', message };

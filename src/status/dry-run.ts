@@ -96,7 +96,9 @@ export function overrideIfUnprotected(
   protectionGap: ProtectionGap | null,
 ): DryRunResult {
   const { guard, via, reason, decision, message } = result;
-  if (protectionGap === null || guard === null || !isUnprotected(pod, protectionGap)) return result;
+  if (protectionGap === null || guard === null || reason === 'NotGuarded') return result;
+  if (!isUnprotected(pod, protectionGap)) return result;
+  if (protectionGap.reason === 'NeedsSecrets') return explainDataOnly(result, pod, protectionGap);
   if (via === 'webhook' && reason !== null && reason !== 'Unverifiable') return result;
   const explanation = toSentence(protectionGap.message);
   // Something else denies the request, or the pod is already terminating: etcd-guard has no effect.
@@ -112,6 +114,16 @@ export function overrideIfUnprotected(
     reason: 'Unverifiable',
     message: [unprotectedMessage, ...hypotheticalVerdict].join(' '),
   };
+}
+
+/**
+ * A data-only guard is not meant to check pods, so they get the result of pods without a guard. With Unverifiable,
+ * scripts would wait for a verdict that never comes. A denial stands, because the namespace may have the label.
+ */
+function explainDataOnly(result: DryRunResult, pod: string, gap: ProtectionGap): DryRunResult {
+  if (result.decision === 'deny' || result.reason !== 'Unverifiable') return result;
+  const message = `${pod} is not protected, so it would be deleted. ${gap.message}`;
+  return { ...result, reason: 'NotGuarded', message, ...(result.via === 'direct' && { warnings: [] }) };
 }
 
 /** True if the API server does not call the webhook when this pod is deleted. A gap without `pods` covers all pods. */

@@ -29,13 +29,15 @@ import { buildAcceptedCondition, type GuardWithContext } from './accepted-condit
  */
 export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
   const { object, cluster, snapshot, protectionGap, leftovers = NO_LEFTOVERS } = resolved;
+  const accepted = buildAcceptedCondition(resolved);
+  const { reason, message } = accepted;
   return {
     object,
     cluster,
     pods: (snapshot?.livePods ?? []).toSorted((a, b) => compareNames(a.name, b.name)),
-    protectionGap,
+    protectionGap: reason === 'NeedsSecrets' ? { reason, message } : protectionGap,
     leftovers,
-    accepted: buildAcceptedCondition(resolved),
+    accepted,
     buildStatus: (roundResult, now) => buildGuardStatus(resolved, roundResult, now),
     readDirectoryNotes: () => readDirectoryNotes(snapshot),
   };

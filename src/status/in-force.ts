@@ -1,7 +1,8 @@
 import { findRejectedSetting } from '../decision/cause.ts';
 import { describeCause } from '../decision/messages/causes.ts';
+import { describeCertificateLogin } from '../decision/messages/rejected-credentials.ts';
 import { listProxyAdvice, type ConnectionEvidence } from '../decision/messages/proxy.ts';
-import type { Answer, Policy } from '../decision/situation.ts';
+import type { Answer, Guard, Policy } from '../decision/situation.ts';
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 
 type FailedAnswer = Exclude<Answer, { readonly kind: 'status' }>;
@@ -23,10 +24,14 @@ const NEVER_SEEN_MESSAGE =
 const LOOPBACK_HINT =
   "An etcd server that is embedded in another program may listen on loopback only, and then can't be protected: label its StatefulSet etcd-guard.io/protect=disabled, or delete an EtcdGuard that you wrote";
 
+interface Answers {
+  readonly answers: ReadonlyMap<string, Answer>;
+  readonly pods?: ConnectionEvidence['pods'];
+  readonly guard?: Guard;
+}
+
 /** The members' answers, or the reason why etcd-guard could not query them. */
-type AnswersOrFailure =
-  | { readonly answers: ReadonlyMap<string, Answer>; readonly pods?: ConnectionEvidence['pods'] }
-  | { readonly failure: string };
+type AnswersOrFailure = Answers | { readonly failure: string };
 
 /**
  * Builds the InForce condition. With `policy.unknown: AllowUntilSeen`, a guard allows deletions that it can't
@@ -45,9 +50,13 @@ export function buildInForceCondition(
     REASONS.find(({ matches }) => failures.some(({ answer }) => matches(answer))) ?? {};
   const details = failures.map(({ pod, answer }) => `${pod}: ${describeCause(answer.cause)}`).join('; ');
   const message = `${NEVER_SEEN_MESSAGE}: ${details || describeAnsweringMembers(result.answers)}`;
-  const proxyHints = listProxyAdvice({ pods: [], ...result }).map(([text]) => text);
-  const hints = reason === 'NotInForceConnectionRefused' ? [LOOPBACK_HINT] : proxyHints;
-  return buildFalseCondition(reason, [message, ...hints].join('. '));
+  return buildFalseCondition(reason, [message, ...listHints(reason, result)].join('. '));
+}
+
+function listHints(reason: string, { guard, pods = [], answers }: Answers): readonly string[] {
+  if (reason === 'NotInForceConnectionRefused') return [LOOPBACK_HINT];
+  const certificateLogin = reason === 'NotInForceLogin' && guard !== undefined && describeCertificateLogin(guard);
+  return certificateLogin ? [certificateLogin] : listProxyAdvice({ pods, answers }).map(([text]) => text);
 }
 
 /** Says why there is no quorum although every member answers. */

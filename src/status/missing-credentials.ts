@@ -1,4 +1,8 @@
-import { formatCredentialsAdvice, lacksUser } from '../decision/messages/rejected-credentials.ts';
+import {
+  describeCertificateLogin,
+  formatCredentialsAdvice,
+  lacksUser,
+} from '../decision/messages/rejected-credentials.ts';
 import type { RoundOptions } from '../etcd/types.ts';
 import { buildFalseCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
@@ -25,7 +29,8 @@ export async function readAuthenticatedCondition(
   const [read] = leader.length === 0 ? [] : (await etcd.prove(leader, READ_TIMEOUT_MS, roundOptions)).values();
   const { answers } = await round;
   if (read?.lackedUser === true || [...answers.values()].some(lacksUser)) {
-    const message = `etcd has authentication on, and the EtcdGuard has no credentials. From 3.4.42, 3.5.28 and 3.6 on, etcd requires them for etcd-guard's checks, so rollouts and drains stop. Next: ${formatCredentialsAdvice(guard)}`;
+    const next = [formatCredentialsAdvice(guard), describeCertificateLogin(guard) ?? []].flat().join('. ');
+    const message = `etcd has authentication on, and the EtcdGuard has no credentials. From 3.4.42, 3.5.28 and 3.6 on, etcd requires them for etcd-guard's checks, so rollouts and drains stop. Next: ${next}`;
     return buildFalseCondition('CredentialsMissing', message);
   }
   const isAuthenticationOff = read?.served === true && read.cause === null;

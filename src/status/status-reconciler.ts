@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { createTimeBudget, OutOfTimeError } from '../webhook/admission/deadline.ts';
 import { GuardSourceError } from '../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
@@ -7,6 +8,7 @@ import { toObjectKey, parseObjectKey, type NamespacedName } from '../kubernetes/
 import { matchesLabels, mayOverlap } from '../kubernetes/guards/label-selector.ts';
 import { onApiError, toApiError, type KubernetesObject, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
 import type { ClusterReader, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
+import { isDataOnly } from '../kubernetes/guards/data-only.ts';
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
@@ -47,7 +49,8 @@ import {
 } from './intervals.ts';
 
 export interface ClusterMetrics extends Omit<GuardGauges, keyof NamespacedName> {
-  readonly view: ClusterView;
+  /** Null for a data-only guard. It never asks etcd, so its metrics must not say that there is no leader. */
+  readonly view: ClusterView | null;
   /** The last known number of voters, or null if it was never known. */
   readonly voters: number | null;
 }
@@ -171,8 +174,7 @@ export class StatusReconciler {
     const key = toObjectKey(guard);
     if (oldGuard?.generation !== guard.generation || oldGuard.uid !== guard.uid) {
       this.#onSpecChanged(guard, oldGuard);
-    } else if (oldGuard.hasSeenQuorumOrIsSuspended !== guard.hasSeenQuorumOrIsSuspended && !guard.autoMade) {
-      // This user guard may have gained or lost precedence over auto-made guards, so their status may be outdated.
+    } else if (mayOutdateAutoMadeGuards(guard, oldGuard)) {
       const autoMade = this.#context.guards.listInNamespace(guard.namespace).filter((other) => other.autoMade);
       for (const other of autoMade) this.#markChanged(toObjectKey(other));
     }
@@ -421,9 +423,22 @@ export class StatusReconciler {
   }
 }
 
-function toClusterMetrics({ cluster }: ResolvedGuard, view: ClusterView, status: ClusterStatus): ClusterMetrics {
+/** True if a user guard may have gained or lost precedence over auto-made guards, or has taken over their claims. */
+function mayOutdateAutoMadeGuards(guard: CachedGuard, oldGuard: CachedGuard): boolean {
+  return (
+    !guard.autoMade &&
+    (guard.hasSeenQuorumOrIsSuspended !== oldGuard.hasSeenQuorumOrIsSuspended ||
+      !isDeepStrictEqual(guard.protectedClaimUids, oldGuard.protectedClaimUids))
+  );
+}
+
+function toClusterMetrics(
+  { object, cluster }: ResolvedGuard,
+  view: ClusterView,
+  status: ClusterStatus,
+): ClusterMetrics {
   return {
-    view,
+    view: isDataOnly(object) ? null : view,
     voters: status.voters,
     reservations: cluster.reservations.length,
     pods: cluster.pods.length,

@@ -29,6 +29,7 @@ export const GUARD_LABELS = {
 } as const;
 const STATUS_REPLICA = 'the replica that writes the status' as const;
 const ABSENT_UNTIL_CHECKED = 'Absent until the cluster has been checked.';
+const ABSENT_UNLESS_ASKED = 'Absent until the cluster has been checked, and if its EtcdGuard keeps only the data.';
 
 /** All core metrics. Add-ons define their own. */
 export const METRICS = {
@@ -181,7 +182,7 @@ export const METRICS = {
     type: 'gauge',
     summary:
       'Voting members in the member list, by health as last seen. Learners are not counted. While no quorum reports a member list, the voters of the last known list count as unknown.',
-    absent: ABSENT_UNTIL_CHECKED,
+    absent: ABSENT_UNLESS_ASKED,
     labels: { ...GUARD_LABELS, health: ['healthy', 'unhealthy', 'unknown'] },
     exportedBy: STATUS_REPLICA,
   },
@@ -201,7 +202,7 @@ export const METRICS = {
     name: 'etcdguard_cluster_has_leader',
     type: 'gauge',
     summary: '1 if a quorum of voters agreed on a leader when last asked, else 0.',
-    absent: ABSENT_UNTIL_CHECKED,
+    absent: ABSENT_UNLESS_ASKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
   },
@@ -227,7 +228,7 @@ export const METRICS = {
     type: 'gauge',
     summary:
       'Healthy voters beyond the quorum when last asked, without those whose PVCs are being deleted; 0 while no leader is confirmed.',
-    absent: ABSENT_UNTIL_CHECKED,
+    absent: ABSENT_UNLESS_ASKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
   },

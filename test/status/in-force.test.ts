@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Answer } from '../../src/decision/situation.ts';
 import { classifyError } from '../../src/etcd/failure.ts';
+import { policy } from '../../src/kubernetes/guards/schema.ts';
 import { buildInForceCondition } from '../../src/status/in-force.ts';
 import type { Cause } from '../../src/decision/cause.ts';
 
@@ -48,4 +49,17 @@ test.each([true, false])('names a mesh for a closed connection unless the pod sh
   const pods = [{ name: 'etcd-0', servesTls }];
   const condition = buildInForceCondition({ unknown: 'AllowUntilSeen' }, false, { answers, pods });
   expect(condition?.message.includes('platforms.md#service-meshes')).toBe(!servesTls);
+});
+
+test.each([
+  ['TLS settings and no user', { usesTls: true }, true],
+  ['no TLS settings', {}, false],
+  ['a password', { usesTls: true, login: { user: 'root', password: { name: 'kv', key: 'password' } } }, false],
+] as const)('a rejected login of an EtcdGuard with %s advises init: %s', (_name, settings, isAdvised) => {
+  const answers = new Map<string, Answer>([
+    ['etcd-0', { kind: 'error', cause: { kind: 'UserUnknown', method: 'Status', user: null } }],
+  ]);
+  const guard = { namespace: 'shop', name: 'kv', policy: policy.parse({ unknown: 'AllowUntilSeen' }), ...settings };
+  const condition = buildInForceCondition(guard.policy, false, { answers, guard });
+  expect(condition?.message.includes('kubectl etcd-guard init kv -n shop')).toBe(isAdvised);
 });

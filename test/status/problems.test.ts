@@ -84,7 +84,7 @@ async function start(mode: Mode): Promise<void> {
     recordEvent: (event) => events.push(event),
     onObserved(guard, observed) {
       gauges.set(guard.name, { ...guard, ...observed });
-      metrics.recordCluster(guard, observed.view);
+      if (observed.view !== null) metrics.recordCluster(guard, observed.view);
     },
     onFailed: () => undefined,
   });

@@ -10,6 +10,7 @@ import {
   type Resource,
   type WatchEvents,
 } from '../../src/kubernetes/api/api.ts';
+import { AUTO_MADE_LABELS, DISCOVERED_ANNOTATION } from '../../src/kubernetes/guards/auto-made.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../../src/kubernetes/guards/guard-resource.ts';
 import {
@@ -1024,6 +1025,16 @@ describe('names without "etcd", when the webhook fails closed only for names wit
     await start();
     expect(listConditions()).toContain('Accepted=True/Accepted');
   });
+});
+
+test('a data-only EtcdGuard has no view for the metrics, so no alert says that its leader is missing', async () => {
+  const { metadata, ...guard } = guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } });
+  const annotations = { [DISCOVERED_ANNOTATION]: '{"dataOnly":true}' };
+  api.put({ ...guard, metadata: { ...metadata, labels: AUTO_MADE_LABELS, annotations } });
+  api.put(namespaceObject('default', {}));
+  await start();
+  expect(looked.at(-1)).toMatchObject({ view: null, pods: 3 });
+  expect(readStatus()).toMatchObject({ reason: 'NeedsSecrets' });
 });
 
 describe('a namespace that the webhook does not cover', () => {

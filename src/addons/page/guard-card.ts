@@ -139,14 +139,21 @@ function describeVotersWithoutPod({ answers, pods, statefulSets = [] }: Observat
   return hasVotersWithoutPod({ answers, pods }) ? [`Its ${MAY_RUN_ELSEWHERE}.`] : [];
 }
 
+function describeProtectionGap({ protectionGap, status }: Observation): readonly string[] {
+  if (protectionGap === null) return [];
+  if (protectionGap.reason !== 'NeedsSecrets') return [`Any of them can be deleted: ${protectionGap.message}`];
+  // In audit mode, only the condition says that the data is not kept either.
+  return status.conditions.flatMap(({ type, message }) => (type === 'Accepted' ? toSentence(message) : []));
+}
+
 function listNotes(observation: Observation): readonly string[] {
-  const { protectionGap, status } = observation;
+  const { status } = observation;
   const overlap = status.conditions.find(({ reason }) => reason === 'OverlapsAnotherGuard');
   return [
     ...describeLeftovers(observation.leftovers),
     ...describeProblems(status),
     ...describeVotersWithoutPod(observation),
-    ...(protectionGap === null ? [] : [`Any of them can be deleted: ${protectionGap.message}`]),
+    ...describeProtectionGap(observation),
     ...(overlap === undefined ? [] : [`${overlap.message}.`]),
     ...describeWeaknesses(status),
   ];

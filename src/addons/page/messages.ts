@@ -34,6 +34,8 @@ export function describeReason(
   { decision, reason, terminating, reserved }: PodVerdict,
   { protectionGap }: Pick<Observation, 'protectionGap'>,
 ): string {
+  if (protectionGap?.reason === 'NeedsSecrets' && reason === 'NotGuarded')
+    return "etcd-guard can't check it without credentials, so it would be deleted even if etcd needs it.";
   if (protectionGap !== null && reason === 'Unverifiable')
     return 'etcd-guard is not asked about it, so it would be deleted even if etcd needs it.';
   if (decision === 'allow' && reserved && !terminating)
@@ -94,7 +96,8 @@ function describeOutage(view: Observation['view'], rows: readonly PodRow[]): str
   return leaderless ?? "Too few members answer: etcd is down, or etcd-guard can't reach them.";
 }
 
-function describeCluster({ failure, view, answers }: Observation, rows: readonly PodRow[]): string {
+function describeCluster({ failure, view, answers, accepted }: Observation, rows: readonly PodRow[]): string {
+  if (accepted.reason === 'NeedsSecrets') return "Its etcd can't be asked without credentials.";
   if (failure !== null) return `Its etcd can't be asked: ${failure}.`;
   if (view === null) return 'Its etcd was not asked.';
   if (rows.length === 0) return 'No pod matches its selector.';

@@ -3,7 +3,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Via } from '../options.ts';
 import type { Guard, Operation } from '../../decision/situation.ts';
 import { formatNames } from '../../decision/messages/format.ts';
-import { ApiError, orApiError } from '../../kubernetes/api/api.ts';
+import { onApiError, type KubernetesObject } from '../../kubernetes/api/api.ts';
 import { guardsIn, parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
@@ -15,6 +15,7 @@ import {
   reviewLocally,
   overrideIfUnprotected,
 } from '../../status/dry-run.ts';
+import { findDataOnlyGap } from '../../status/data-only.ts';
 import { getRecordedMode } from '../../status/mode.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { describeError, isKubernetesError } from '../command.ts';
@@ -98,16 +99,32 @@ const AUDIT_MODE_NOTE =
 /** True if the webhook only reported the denial, or if the status of the pod's EtcdGuard shows audit mode. */
 async function isInAuditMode({ isAuditMode, guard }: DryRunResult, api: CommandApi): Promise<boolean> {
   if (isAuditMode === true || guard === null) return isAuditMode === true;
-  const object = await orApiError(api.get(guardsIn(guard.namespace), guard.name, READ_TIMEOUT_MS));
-  return object !== null && !(object instanceof ApiError) && getRecordedMode(parseGuardStatus(object)) === 'audit';
+  const object = await readGuardObject(guard, api);
+  return object !== null && getRecordedMode(parseGuardStatus(object)) === 'audit';
 }
 
-function dryRunInKubernetes(request: DryRunRequest, api: CommandApi): Promise<DryRunResult | null> {
+/** Returns null if the EtcdGuard can't be read. */
+function readGuardObject({ namespace, name }: Guard, api: CommandApi): Promise<KubernetesObject | null> {
+  return api.get(guardsIn(namespace), name, READ_TIMEOUT_MS).catch(onApiError(null));
+}
+
+async function overrideIfDataOnly(result: DryRunResult, pod: PodSnapshot, api: CommandApi): Promise<DryRunResult> {
+  const object = result.guard?.neverSawQuorum === true ? await readGuardObject(result.guard, api) : null;
+  return overrideIfUnprotected(result, pod.name, object && findDataOnlyGap(object));
+}
+
+async function dryRunDirectly({ pod, operation, guards }: DryRunRequest, api: CommandApi): Promise<DryRunResult> {
+  return overrideIfDataOnly(await reviewLocally(pod, operation, guards), pod, api);
+}
+
+async function dryRunInKubernetes(request: DryRunRequest, api: CommandApi): Promise<DryRunResult | null> {
   switch (request.via) {
     case 'direct':
-      return reviewLocally(request.pod, request.operation, request.guards);
-    case 'webhook':
-      return readGuardForPod(request).then((guard) => dryRunViaApiServer(api, request, guard));
+      return dryRunDirectly(request, api);
+    case 'webhook': {
+      const result = await dryRunViaApiServer(api, request, await readGuardForPod(request));
+      return result && overrideIfDataOnly(result, request.pod, api);
+    }
     case 'auto':
       return dryRunWithFallback(request, api);
   }
@@ -118,8 +135,8 @@ function dryRunInKubernetes(request: DryRunRequest, api: CommandApi): Promise<Dr
  * members that this process cannot.
  */
 async function dryRunWithFallback(request: DryRunRequest, api: CommandApi): Promise<DryRunResult | null> {
-  const { pod, operation, guards, printNote } = request;
-  const direct = await reviewLocally(pod, operation, guards).catch((error: unknown) => {
+  const { printNote } = request;
+  const direct = await dryRunDirectly(request, api).catch((error: unknown) => {
     if (isKubernetesError(error)) return error;
     throw error;
   });

@@ -1,7 +1,8 @@
-import { describeChartUpgrade } from '../../text/chart-value.ts';
+import { FULL_PROTECTION_STEPS } from './condition-reasons.ts';
 import type { Explanations } from './explanations.ts';
 
 const NOT_PROTECTED = 'not protected';
+const AT_MOST_DATA = 'at most the data is protected';
 const BY_HAND = 'by hand (docs/protect/protect-your-etcd.md)';
 const PROTECT_BY_HAND_STEP = `Protect the cluster ${BY_HAND}.`;
 
@@ -46,16 +47,15 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     'Check the status and the logs of the pods.',
   ],
   NotReached: [
-    NOT_PROTECTED,
-    'The cluster has an EtcdGuard, but etcd-guard has not yet been able to contact a quorum of its members.',
+    AT_MOST_DATA,
+    'The cluster has an EtcdGuard, but etcd-guard has not yet been able to contact a quorum of its members, so the leader and the quorum are not protected. The condition DeletionProtected says whether its PVCs are kept.',
     'See why: `kubectl describe etcdguard NAME -n NS`.',
     'Allow traffic from etcd-guard in the NetworkPolicies of that namespace, and in your service mesh (docs/install/platforms.md#service-meshes).',
   ],
   NeedsSecrets: [
-    NOT_PROTECTED,
-    'Connecting to the cluster requires a Secret that etcd-guard has no permission to read.',
-    `To let it read all Secrets, ${describeChartUpgrade('autoProtect.secrets=true')}.`,
-    `Or protect the cluster ${BY_HAND}, which grants access to that Secret only.`,
+    AT_MOST_DATA,
+    "Connecting to the cluster requires a Secret that etcd-guard has no permission to read, so the leader and the quorum are not protected. If the pods show that etcd's data is on PVCs, and deletion protection is on, auto-protect creates an EtcdGuard that keeps only the data. Otherwise nothing is protected.",
+    ...FULL_PROTECTION_STEPS,
   ],
   UnknownConnection: [
     NOT_PROTECTED,

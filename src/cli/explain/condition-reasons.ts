@@ -1,5 +1,5 @@
 import type { DenialReason } from '../../decision/denial-reasons.ts';
-import { formatGuardCommand, formatRetryCommand } from '../../decision/messages/guard-command.ts';
+import { describeLocalInit, formatGuardCommand, formatRetryCommand } from '../../decision/messages/guard-command.ts';
 import { ADD_MEMBER_LINK, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { Explanations } from './explanations.ts';
@@ -10,6 +10,14 @@ import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, REMOVED_MEMBER_STEPS, SEE_REPLA
 
 /** The consequence while policy.unknown is AllowUntilSeen and no quorum has been seen yet. */
 const NOT_IN_FORCE = 'not enforcing yet: deletions are allowed without a check until a quorum is seen';
+
+const LOCAL_INIT = describeLocalInit({ namespace: 'NS', name: 'NAME' });
+/** The two ways to give etcd-guard the credentials of an etcd cluster that auto-protect has found. */
+export const FULL_PROTECTION_STEPS = [
+  `To let etcd-guard read all Secrets, ${describeChartUpgrade('autoProtect.secrets=true')}.`,
+  `To let it read only the Secrets of this cluster, ${LOCAL_INIT}.`,
+] as const;
+const SEE_NEEDS_SECRETS = 'If the condition Accepted has the reason NeedsSecrets, see NeedsSecrets instead.';
 
 const ROLLOUT_HELD = 'a rollout or a scale-down is blocked';
 export const RETRY_STEP = `Make the controller retry at once, instead of in up to 17 minutes: \`${formatRetryCommand({ namespace: 'NS', name: 'POD' })}\`.`;
@@ -36,6 +44,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'the garbage collector is waiting to delete PVCs with data',
     "The StatefulSet, pod or custom resource that owns these PVCs was deleted. The garbage collector keeps retrying, and deletes the PVCs as soon as nothing denies that. Members that use these PVCs again don't count towards the quorum when etcd-guard checks a deletion.",
     "To keep the PVCs, remove their owner references with the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
+    'After a scale-down with whenScaled: Delete, the StatefulSet recreates their pods only once you have done that.',
     'A new etcd cluster of the same name can start on these PVCs, with the old data. To delete the data, stop etcd and turn deletion protection off (docs/operate/remove-etcd.md).',
   ],
   RestoreUnfinished: [
@@ -49,6 +58,12 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'nothing is protected, on purpose',
     'This etcd cluster is being shut down (spec.suspend is true), so any of its pods can be deleted.',
     'Before you start the cluster again: `kubectl patch etcdguard NAME -n NS --type=merge -p \'{"spec":{"suspend":false}}\'`.',
+  ],
+  NeedsSecrets: [
+    'at most the data is protected',
+    'etcd requires a password or a client certificate, and etcd-guard may not read that Secret. Auto-protect has therefore created an EtcdGuard that never connects to etcd, and keeps only the data. If its condition DeletionProtected is True, the PVCs and their namespace have deletion protection. The leader and the quorum are not protected: any pod can be deleted or evicted (docs/protect/auto-protect.md#with-and-without-credentials).',
+    ...FULL_PROTECTION_STEPS,
+    'If autoProtect.secrets is on already, the credentials were not found or were rejected. The Events say why: `kubectl describe statefulset NAME -n NS`.',
   ],
   NamespaceNotLabelled: [
     'nothing is protected',
@@ -90,7 +105,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     NOT_IN_FORCE,
     'Nothing listens at the address and port that etcd-guard connects to.',
     "Set etcd's client port in spec.members.port.",
-    "If etcd is embedded in another program, it may listen only on loopback, whatever ports its pod declares. Such a cluster can't be protected. Exclude it with `kubectl label statefulset NAME -n NS etcd-guard.io/protect=disabled`, or delete the EtcdGuard if you created it yourself.",
+    "If etcd is embedded in another program, it may listen only on loopback, whatever ports its pod declares. Such a cluster can't be protected. Exclude it with `kubectl label statefulset NAME -n NS etcd-guard.io/protect=disabled`, or delete the EtcdGuard if you created it yourself. Either ends the deletion protection of its PVCs.",
   ],
   NotInForceNoAnswer: [
     NOT_IN_FORCE,
@@ -101,23 +116,26 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   NotInForceTLS: [
     NOT_IN_FORCE,
     "The TLS settings of the members and of the EtcdGuard don't match, or a service mesh closes the connections (docs/install/platforms.md#service-meshes).",
-    `Set the CA in spec.members.tls, and a client certificate if etcd requires one. \`${formatGuardCommand('init -n NS')}\` finds both.`,
+    `Set the CA in spec.members.tls, and a client certificate if etcd requires one. To find both, ${LOCAL_INIT}.`,
   ],
   NotInForceLogin: [
     NOT_IN_FORCE,
     'The members reject the user, or require authentication.',
-    'Set the user and the password in spec.members.auth.',
+    "If etcd's user has a password, set the user and the password in spec.members.auth (docs/reference/etcdguard.md#add-a-password).",
+    `If etcd's user logs in by certificate, as in kamaji-etcd, the EtcdGuard needs that certificate. To find it, ${LOCAL_INIT}.`,
+    'Keep the EtcdGuard, because it may protect PVCs. autoProtect.secrets=true does not change an EtcdGuard that you have applied yourself.',
   ],
   NotInForceNotAsked: [
     NOT_IN_FORCE,
     "etcd-guard can't authenticate to etcd. A Secret is missing or wrong, or etcd-guard has no permission to read it.",
+    SEE_NEEDS_SECRETS,
     'Correct the Secret that the message names.',
     'Give etcd-guard a Role to read the Secret: docs/reference/etcdguard.md#members.',
   ],
   NotInForceNoQuorum: [
     NOT_IN_FORCE,
     'Members respond, but no quorum of them agrees on a member list and a leader.',
-    'If each pod runs a separate etcd cluster, delete the EtcdGuard: there is no quorum to protect.',
+    'If each pod runs a separate etcd cluster, there is no quorum to protect. Keep the EtcdGuard only if its condition DeletionProtected is True.',
     'Otherwise check whether etcd itself has a leader, and bring back the members that the message names.',
   ],
   CorruptAlarm: [
@@ -151,6 +169,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   NotAsked: [
     "deletions can't be checked",
     "etcd-guard can't authenticate to etcd. A Secret is missing or wrong, or etcd-guard has no permission to read it. etcd itself may be healthy.",
+    SEE_NEEDS_SECRETS,
     'Correct the Secret that the message names.',
     'Give etcd-guard a Role to read the Secret: docs/reference/etcdguard.md#members.',
   ],
@@ -299,7 +318,8 @@ const OTHER_REASONS: Explanations = {
   ],
   NoClaimRecorded: [
     'deletion protection covers no PVC',
-    'The EtcdGuard has policy.deletionProtection: true, but no member whose data is on a PVC has responded yet.',
+    'The EtcdGuard has policy.deletionProtection: true, but has recorded no PVC yet. It records a PVC once its member responds. An EtcdGuard that auto-protect has created also records the PVC of a Ready pod.',
+    "If you manage etcd-guard's CRDs separately, apply those of this version (docs/install/upgrading.md).",
     'If the data is not on a PVC, move it to one: only PVCs can be protected.',
   ],
   AuditMode: [

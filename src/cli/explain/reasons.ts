@@ -14,7 +14,7 @@ function describeOverride(risk: string, object = 'pod POD'): string {
 const POD_DECISION_REASONS: Explanations<Reason> = {
   NotGuarded: [
     'allowed',
-    'No EtcdGuard in its namespace selects the pod, so it is not protected. Pods of Jobs are not members, and are never protected.',
+    'No EtcdGuard in its namespace selects the pod, so it is not protected. Pods of Jobs are not members, and are never protected. `check` and `status` also give this reason if the EtcdGuard keeps only the data: see NeedsSecrets.',
     "If the pod runs etcd, compare the EtcdGuard's spec.selector with the pod's labels: `kubectl get etcdguards -n NS -o yaml`, `kubectl get pod POD -n NS --show-labels`.",
   ],
   AlreadyGoing: [

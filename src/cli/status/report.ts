@@ -100,7 +100,9 @@ export interface StatusReport {
 }
 
 export function buildGuardReport(observation: Observation): GuardReport {
-  const { object, view, status, answers } = observation;
+  const { object, view, status, answers, accepted } = observation;
+  // Such a guard never queries etcd, so nothing has failed. The note on its condition Accepted says so.
+  const isDataOnly = accepted.reason === 'NeedsSecrets';
   const pods = observation.pods.map(toPodReport);
   const hasAgreedMemberList = view?.memberListState === 'agreed';
   const memberAnswers = new Map(Array.from(answers, ([pod, answer]) => [pod, describeAnswer(answer)]));
@@ -117,11 +119,11 @@ export function buildGuardReport(observation: Observation): GuardReport {
     memberAnswers: view === null || hasAgreedMemberList ? null : memberAnswers,
     leaderless: view?.leader.kind === 'leaderless',
     notes: [
-      ...listObservationNotes(observation),
+      ...(isDataOnly ? [] : listObservationNotes(observation)),
       ...failedChecks,
       ...(showsLastKnownVoters ? describeLastKnownVoters(object, Date.now()) : []),
     ],
-    isConclusive: hasAgreedMemberList && pods.every(hasVerdict),
+    isConclusive: (hasAgreedMemberList || isDataOnly) && pods.every(hasVerdict),
   };
 }
 
@@ -168,6 +170,7 @@ function describeUnhealthyVoters({ members }: ClusterView): readonly string[] {
 /** Reasons of the Accepted condition that appear nowhere else in the output. */
 const REASONS_SHOWN_AS_NOTES: ReadonlySet<string> = new Set([
   'Suspended',
+  'NeedsSecrets',
   'NamespaceNotLabelled',
   'WebhookNotRegistered',
   'NoSignOfEtcd',

@@ -3,7 +3,7 @@ import type { Advice } from '../../text/denial.ts';
 import type { MessageContext } from '../rule-context.ts';
 import { type Answer, findCause, type Guard } from '../situation.ts';
 import { formatGuardName } from './format.ts';
-import { formatRetryCommand, buildSuspendWithWarning } from './guard-command.ts';
+import { describeLocalInit, formatRetryCommand, buildSuspendWithWarning } from './guard-command.ts';
 import { MESH_LINK, type ConnectionEvidence } from './proxy.ts';
 import { formatRepairLink } from './repair-page.ts';
 import { suggestsOtherProtocol } from './tls-switch.ts';
@@ -29,6 +29,15 @@ export function lacksUser(answer: Answer | undefined): boolean {
  */
 export function formatCredentialsAdvice({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
   return `put the password of etcd's root user into a Secret, name it in spec.members.auth of EtcdGuard ${namespace}/${name}, and give etcd-guard a Role to read that Secret (see ${PASSWORD_LINK})`;
+}
+
+/**
+ * Says how to find the certificate of etcd's user, if the guard has TLS settings and no user. In etcd-guard's pod,
+ * `init` can't read Secrets, and takes the members' own certificate.
+ */
+export function describeCertificateLogin(guard: Guard): string | null {
+  if (guard.usesTls !== true || guard.login !== undefined) return null;
+  return `If etcd's user logs in by certificate, keep this EtcdGuard, ${describeLocalInit(guard)}`;
 }
 
 /** Returns the next step if members want a certificate that auto-protect may not read, or else null. */

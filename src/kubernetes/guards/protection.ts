@@ -17,11 +17,11 @@ import { NAMESPACES, VALIDATING_WEBHOOKS } from '../api/resources.ts';
 
 /** Why deletions are not reviewed, and how to fix that. The message has no trailing full stop. */
 export interface ProtectionGap {
-  readonly reason: 'NamespaceNotLabelled' | 'WebhookNotRegistered' | 'NoSignOfEtcd';
+  readonly reason: 'NamespaceNotLabelled' | 'WebhookNotRegistered' | 'NoSignOfEtcd' | 'NeedsSecrets';
   readonly message: string;
   /**
-   * The pods whose deletions are not reviewed; their evictions still are. If absent, the gap covers the whole
-   * namespace, and neither deletions nor evictions are reviewed.
+   * The pods whose deletions are not reviewed; their evictions still are. If absent, the gap covers all
+   * pods, and neither deletions nor evictions are reviewed.
    */
   readonly pods?: readonly string[];
 }

@@ -68,6 +68,7 @@ const EXPLAINED_IN_FULL = new Set([
   'DataNotPersistent',
   'ExemptCaller',
   'GuardRemoved',
+  'NeedsSecrets',
   'NoEtcdInName',
   'NoStatefulSet',
   'NotAsked',

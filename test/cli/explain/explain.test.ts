@@ -42,6 +42,7 @@ test('knows exactly the reasons that a condition of an EtcdGuard can have', asyn
     'status/accepted-condition',
     'kubernetes/guards/protection',
     'kubernetes/guards/unprotected-pods',
+    'status/data-only',
   ];
   const texts = await Promise.all(
     files.map((file) => readFile(new URL(`../../../src/${file}.ts`, import.meta.url), 'utf8')),
@@ -79,6 +80,7 @@ describe('every reason', () => {
     expect(Object.fromEntries(several.map(([reason, all]) => [reason, all.length]))).toEqual({
       Suspended: 2,
       NotAMember: 2,
+      NeedsSecrets: 2,
       Learner: 2,
       NamespaceNotLabelled: 2,
       WebhookNotRegistered: 2,

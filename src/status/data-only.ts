@@ -1,0 +1,24 @@
+import { describeLocalInit } from '../decision/messages/guard-command.ts';
+import type { KubernetesObject } from '../kubernetes/api/api.ts';
+import { isDataOnly } from '../kubernetes/guards/data-only.ts';
+import { listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
+import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
+import { describeChartUpgrade } from '../text/chart-value.ts';
+import type { UnprotectedClaims } from './accepted-condition.ts';
+
+/**
+ * Says what a data-only guard protects, and what it doesn't. Returns null for any other guard. Only stored records
+ * count, because the admission policy sees no others, and an outdated CRD rejects them.
+ */
+export function findDataOnlyGap(
+  object: KubernetesObject,
+  unprotected: UnprotectedClaims = new Map(),
+): ProtectionGap | null {
+  if (!isDataOnly(object)) return null;
+  const { namespace = '', name } = object.metadata;
+  const protection = listProtectedClaims(object).some(({ uid }) => !unprotected.has(uid))
+    ? 'it keeps only the data, and does not protect the leader or the quorum'
+    : 'it does not protect the leader or the quorum, and no PVC has deletion protection now';
+  const next = `For full protection, ${describeChartUpgrade('autoProtect.secrets=true')} (if that is set, see the Events of etcd's StatefulSet). Or ${describeLocalInit({ namespace, name })}`;
+  return { reason: 'NeedsSecrets', message: `etcd-guard has no credentials for this etcd, so ${protection}. ${next}` };
+}
