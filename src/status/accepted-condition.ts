@@ -73,7 +73,7 @@ function withMissedNames(
   { missedClaims = [], closedByName }: GuardContext,
 ): AcceptedCondition {
   const podNames = livePods.map(({ name }) => name);
-  const missed = describeMissedNames(podNames, missedClaims, closedByName);
+  const missed = closedByName === true ? describeMissedNames(podNames, missedClaims) : null;
   if (missed === null) return accepted;
   const message = `${accepted.message}; but ${missed}`;
   return accepted.reason === 'Accepted' ? buildTrueCondition('NoEtcdInName', message) : { ...accepted, message };

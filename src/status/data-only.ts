@@ -4,15 +4,15 @@ import { isDataOnly } from '../kubernetes/guards/data-only.ts';
 import { listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import { describeChartUpgrade } from '../text/chart-value.ts';
-import type { UnprotectedClaims } from './accepted-condition.ts';
 
 /**
  * Says what a data-only guard protects, and what it doesn't. Returns null for any other guard. Only stored records
- * count, because the admission policy sees no others, and an outdated CRD rejects them.
+ * count, because the admission policy sees no others, and an outdated CRD rejects them. `unprotected` has the
+ * uids of the claims that deletion protection does not keep.
  */
 export function findDataOnlyGap(
   object: KubernetesObject,
-  unprotected: UnprotectedClaims = new Map(),
+  unprotected: ReadonlyMap<string, unknown> = new Map(),
 ): ProtectionGap | null {
   if (!isDataOnly(object)) return null;
   const { namespace = '', name } = object.metadata;

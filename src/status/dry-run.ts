@@ -95,10 +95,13 @@ export function overrideIfUnprotected(
   pod: string,
   protectionGap: ProtectionGap | null,
 ): DryRunResult {
-  const { guard, via, reason, decision, message } = result;
-  if (protectionGap === null || guard === null || reason === 'NotGuarded') return result;
-  if (!isUnprotected(pod, protectionGap)) return result;
+  if (protectionGap === null || result.guard === null || result.reason === 'NotGuarded') return result;
   if (protectionGap.reason === 'NeedsSecrets') return explainDataOnly(result, pod, protectionGap);
+  return isUnprotected(pod, protectionGap) ? explainGap(result, pod, protectionGap) : result;
+}
+
+function explainGap(result: DryRunResult, pod: string, protectionGap: ProtectionGap): DryRunResult {
+  const { via, reason, decision, message } = result;
   if (via === 'webhook' && reason !== null && reason !== 'Unverifiable') return result;
   const explanation = toSentence(protectionGap.message);
   // Something else denies the request, or the pod is already terminating: etcd-guard has no effect.

@@ -5,7 +5,6 @@ import { claimsIn } from '../kubernetes/api/resources.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import { hasDeletionProtection } from '../kubernetes/guards/deletion-protection.ts';
 import { claimLooksLikeEtcd, doesEvictionFailClosed } from '../kubernetes/guards/fails-closed.ts';
-import type { Protection } from '../kubernetes/guards/unprotected-pods.ts';
 import { getClaimNames } from '../kubernetes/members/claims.ts';
 import { getMemberPort } from '../kubernetes/members/live-pod.ts';
 import { describeChartUpgrade } from '../text/chart-value.ts';
@@ -23,16 +22,11 @@ export async function readMissedClaims({ object, snapshot }: ResolvedGuard): Pro
 }
 
 /** Says which requests pass while etcd-guard is down, and how to change that. Returns null if none does. */
-export function describeMissedNames(
-  podNames: readonly string[],
-  missedClaims: readonly string[],
-  closedByName: Protection['closedByName'] = [],
-): string | null {
-  const pods = closedByName.includes('evictions') ? podNames.filter((name) => !doesEvictionFailClosed(name)) : [];
-  const claims = closedByName.includes('claims') ? missedClaims : [];
+export function describeMissedNames(podNames: readonly string[], claims: readonly string[]): string | null {
+  const pods = podNames.filter((name) => !doesEvictionFailClosed(name));
   const requests = Object.entries({ evict: pods, 'delete the PVCs': claims }).flatMap(([action, names]) =>
     names.length === 0 ? [] : [`${action} ${formatNames(names)}`],
   );
   if (requests.length === 0) return null;
-  return `while etcd-guard is late or down, nothing stops a request to ${requests.join(' or to ')}, since "etcd" is not in these names: ${describeChartUpgrade('autoProtect.failurePolicy=Fail')} to deny those, too`;
+  return `while etcd-guard is late or down, nothing stops a request to ${requests.join(' or to ')}, since "etcd" is not in these names: ${describeChartUpgrade('failurePolicy=Fail')} to deny those, too`;
 }

@@ -611,7 +611,7 @@ describe('the EtcdGuard that init prints', { timeout: 180_000 }, () => {
     expect(report.match(/(?<=changes policy\.)\w+/g)?.toSorted()).toEqual(changed.toSorted());
     expect(changed.toSorted()).toEqual(['deletionProtection', 'leader', 'maxRaftLag', 'shutdown', 'unknown']);
     expect(report).toContain(`policy.maxRaftLag of EtcdGuard etcd from 7 to ${String(after['maxRaftLag'])}`);
-    expect(report).toContain(`${PROTECT} from auto to ${(await admin.get(site.core)).metadata.labels?.[PROTECT]}`);
+    expect(report).not.toContain(PROTECT);
     expect(await site.applyInit()).not.toContain('applying this changes');
   });
 });

@@ -159,7 +159,7 @@ describe('a healthy etcd', { timeout: 180_000 }, () => {
   });
 
   test('has the deletion of a PVC with "etcd" in a label denied by the webhook, with an Event and a metric', async () => {
-    expect(await deleteClaim('kv-0')).toMatch(/"claims\.auto\.etcd-guard\.io" denied the request.*DataInUse/s);
+    expect(await deleteClaim('kv-0')).toMatch(/"claims\.etcd-guard\.io" denied the request.*DataInUse/s);
     await expect
       .poll(() => readEvents('data-kv-0'), POLL)
       .toContainEqual({ message: expect.stringContaining('it would be lost') });
@@ -256,7 +256,7 @@ describe('the PVC of a member', { timeout: 300_000 }, () => {
 
   describe.each([
     { kind: 'without "etcd" in a label', isLabelled: false, denial: WAS_HEALTHY },
-    { kind: 'with "etcd" in a label', isLabelled: true, denial: /"claims\.auto\.etcd-guard\.io" denied the request/ },
+    { kind: 'with "etcd" in a label', isLabelled: true, denial: /"claims\.etcd-guard\.io" denied the request/ },
   ])('$kind', ({ isLabelled, denial }) => {
     async function startOfKind(name: string): Promise<RecoverableEtcd> {
       const etcd = await startForTest(isLabelled ? `${name}-labelled` : name);

@@ -151,7 +151,7 @@ describe('with the default installation', { timeout: 180_000 }, () => {
     const advice = await checkout.paste('etcd-guard explain NoEtcdInName');
     await checkout.paste(`${UPGRADE} ${find(/--reset-then\S+ --set \S+/, advice)}`);
     expect(JSON.parse(await checkout.paste('helm get values etcd-guard -n etcd-guard -o json'))).toEqual({
-      autoProtect: { failurePolicy: 'Fail' },
+      failurePolicy: 'Fail',
       image: { tag: 'mine' },
     });
   });

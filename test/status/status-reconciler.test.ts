@@ -13,13 +13,7 @@ import {
 import { AUTO_MADE_LABELS, DISCOVERED_ANNOTATION } from '../../src/kubernetes/guards/auto-made.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../../src/kubernetes/guards/guard-resource.ts';
-import {
-  HEALING,
-  LOOKS_LIKE_ETCD,
-  NEED_NOT_WAIT,
-  NOT_HEALING,
-  WAITS_FOR_GUARD,
-} from '../../src/kubernetes/guards/protection.ts';
+import { LOOKS_LIKE_ETCD, NEED_NOT_WAIT, WAITS_FOR_GUARD } from '../../src/kubernetes/guards/protection.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import {
@@ -950,10 +944,9 @@ describe('names without "etcd", when the webhook fails closed only for names wit
   });
 
   test.each([
-    ['kv-x7k2p', 'data-etcd-3', 'request to evict kv-x7k2p, since'],
-    ['kv-2024', 'data-etcd-3', 'request to evict kv-2024, since'],
-    ['kv-3', 'data-3', 'request to delete the PVCs data-3, since'],
-    ['kv-x7k2p', 'data-3', 'request to evict kv-x7k2p or to delete the PVCs data-3, since'],
+    ['kv-7d4b9c8f6-x7k2p', 'data-etcd-3', 'request to evict kv-7d4b9c8f6-x7k2p, since'],
+    ['kv-x7k2p', 'data-3', 'request to delete the PVCs data-3, since'],
+    ['kv-7d4b9c8f6-x7k2p', 'data-3', 'request to evict kv-7d4b9c8f6-x7k2p or to delete the PVCs data-3, since'],
   ])('are reported in a condition, but not in REASON: pod %s on %s', async (pod, claim, message) => {
     closeByName('enabled');
     addPodOnClaim(pod, claim);
@@ -964,49 +957,34 @@ describe('names without "etcd", when the webhook fails closed only for names wit
   });
 
   test.each([
-    ['Fail', 'NoEtcdInName'],
-    ['Ignore', 'Accepted'],
-  ])('count only for PVCs where evictions do not go by name: failurePolicy %s is %s', async (failurePolicy, reason) => {
-    const { webhooks, ...others } = webhookObject();
-    const matchConditions = [{ name: NOT_HEALING, expression: 'true' }];
-    api.put({ ...others, webhooks: [{ ...webhooks[0], failurePolicy, matchConditions }] });
-    addPodOnClaim('kv-x7k2p', 'data-3');
-    await start();
-    expect(listConditions()).toContain(`Accepted=True/${reason}`);
-    expect(readMessages()).not.toContain('evict kv-x7k2p');
-  });
-
-  test.each([
-    [WAITS_FOR_GUARD, NEED_NOT_WAIT, 'Ignore', 'NoEtcdInName'],
-    [WAITS_FOR_GUARD, NEED_NOT_WAIT, 'Fail', 'Accepted'],
-    [NOT_HEALING, HEALING, 'Ignore', 'NoEtcdInName'],
-    [NOT_HEALING, HEALING, 'Fail', 'Accepted'],
-  ])('depend on the other half: %s is closed, and %s with %s is %s', async (closed, other, second, reason) => {
+    ['Fail', 'Ignore', 'NoEtcdInName'],
+    ['Fail', 'Fail', 'Accepted'],
+    ['Ignore', 'Ignore', 'Accepted'],
+  ])('depend on both halves of the webhook: %s and %s is %s', async (first, second, reason) => {
     const { webhooks, ...others } = webhookObject();
     const buildHalf = (name: string, failurePolicy: string) => ({
       ...webhooks[0],
       failurePolicy,
       matchConditions: [{ name, expression: 'true' }],
     });
-    const byBudget = { ...webhooks[0], failurePolicy: 'Ignore' };
-    api.put({ ...others, webhooks: [buildHalf(closed, 'Fail'), buildHalf(other, second), byBudget] });
-    addPodOnClaim('kv-x7k2p', 'data-3');
+    api.put({ ...others, webhooks: [buildHalf(WAITS_FOR_GUARD, first), buildHalf(NEED_NOT_WAIT, second)] });
+    addPodOnClaim('kv-7d4b9c8f6-x7k2p', 'data-3');
     await start();
     expect(listConditions()).toContain(`Accepted=True/${reason}`);
   });
 
   test('are reported beside another warning', async () => {
     closeByName('enabled');
-    addPodOnClaim('kv-x7k2p', 'data-3');
+    addPodOnClaim('kv-7d4b9c8f6-x7k2p', 'data-3');
     api.put(guardObject({ spec: { members: { tls: { insecureSkipVerify: true } } } }));
     await start();
     expect(listConditions()).toContain('Accepted=True/CertificatesNotChecked');
-    expect(readMessages()).toContain('evict kv-x7k2p');
+    expect(readMessages()).toContain('evict kv-7d4b9c8f6-x7k2p');
   });
 
   test.each([
     ['there are none', 'enabled', 'etcd-3'],
-    ['that webhook covers only other namespaces', 'auto', 'kv-x7k2p'],
+    ['that webhook covers only other namespaces', 'auto', 'kv-7d4b9c8f6-x7k2p'],
   ])('are not reported when %s', async (_case, protect, pod) => {
     closeByName(protect);
     addPodOnClaim(pod, `data-${pod}`);

@@ -67,7 +67,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   ],
   NamespaceNotLabelled: [
     'nothing is protected',
-    "The namespace lacks the label etcd-guard.io/protect, or whichever label the webhook selects, so the API server does not call etcd-guard for it. The other columns still show etcd's health, and how many members it could spare.",
+    "The namespace lacks the label etcd-guard.io/protect with the value enabled or auto, so the API server does not call etcd-guard for it. The other columns still show etcd's health, and how many members it could spare.",
     "Run the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
   ],
   WebhookNotRegistered: [
@@ -297,8 +297,8 @@ const OTHER_REASONS: Explanations = {
   ],
   NoEtcdInName: [
     'accepted',
-    'The message lists the pods and PVCs that are not protected during an outage or timeout of etcd-guard. With autoProtect.failurePolicy=FailForEtcd, an eviction is then denied only if the name of the pod contains "etcd" or ends in an ordinal. Without deletion protection, the deletion of a PVC is denied only if its name or the value of a label contains "etcd".',
-    `You can ${describeChartUpgrade('autoProtect.failurePolicy=Fail')} to deny all evictions and PVC deletions in these namespaces while etcd-guard is down.`,
+    'The message lists the pods and PVCs that are not protected during an outage or timeout of etcd-guard. With failurePolicy=FailForEtcd, a pod can then be evicted if its name lacks "etcd" and has the form that a Deployment or a CronJob gives its pods. Without deletion protection, the deletion of a PVC is denied only if its name or the value of a label contains "etcd".',
+    `You can ${describeChartUpgrade('failurePolicy=Fail')} to deny all evictions and PVC deletions in protected namespaces while etcd-guard is down.`,
     'Or give this etcd cluster a PodDisruptionBudget, which protects its quorum during drains.',
     'For PVCs, turning deletion protection on is enough.',
   ],

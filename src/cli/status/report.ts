@@ -100,9 +100,7 @@ export interface StatusReport {
 }
 
 export function buildGuardReport(observation: Observation): GuardReport {
-  const { object, view, status, answers, accepted } = observation;
-  // Such a guard never queries etcd, so nothing has failed. The note on its condition Accepted says so.
-  const isDataOnly = accepted.reason === 'NeedsSecrets';
+  const { object, view, status, answers } = observation;
   const pods = observation.pods.map(toPodReport);
   const hasAgreedMemberList = view?.memberListState === 'agreed';
   const memberAnswers = new Map(Array.from(answers, ([pod, answer]) => [pod, describeAnswer(answer)]));
@@ -119,12 +117,22 @@ export function buildGuardReport(observation: Observation): GuardReport {
     memberAnswers: view === null || hasAgreedMemberList ? null : memberAnswers,
     leaderless: view?.leader.kind === 'leaderless',
     notes: [
-      ...(isDataOnly ? [] : listObservationNotes(observation)),
+      ...(keepsOnlyData(observation) ? [] : listObservationNotes(observation)),
       ...failedChecks,
       ...(showsLastKnownVoters ? describeLastKnownVoters(object, Date.now()) : []),
     ],
-    isConclusive: (hasAgreedMemberList || isDataOnly) && pods.every(hasVerdict),
+    isConclusive: isConclusive(observation),
   };
+}
+
+/** Such a guard never queries etcd, so nothing has failed. The note on its condition Accepted says so. */
+function keepsOnlyData({ accepted }: Observation): boolean {
+  return accepted.reason === 'NeedsSecrets';
+}
+
+function isConclusive(observation: Observation): boolean {
+  const { view, pods } = observation;
+  return (view?.memberListState === 'agreed' || keepsOnlyData(observation)) && pods.every(hasVerdict);
 }
 
 /** Keeps only the fields that are printed in `pods`. */

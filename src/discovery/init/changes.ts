@@ -12,14 +12,12 @@ import type { EtcdNamespace, ExistingGuard } from './read-namespaces.ts';
 /** What the fields mean if they are missing, for those that have no default in the CRD. */
 const IMPLIED_POLICY = { exempt: [], shutdown: 'Deny', deletionProtection: true };
 
-/** Returns a note if the namespace has another value of the label than the one in the manifests. */
-export function describeLabelChange({ object, guards }: EtcdNamespace): readonly string[] {
-  // If the namespace can't be read, an auto-made guard shows that auto-protect has labelled it.
-  const isProbablyAuto = object === null && guards.some((guard) => isAutoMade(guard.object.metadata));
-  const label = isProbablyAuto ? 'auto' : object?.metadata.labels?.[PROTECT_LABEL];
-  if (label === undefined || label === 'enabled') return [];
+/** Returns a note if the manifests turn protection on in a namespace whose label has turned it off. */
+export function describeLabelChange({ object }: EtcdNamespace): readonly string[] {
+  const label = object?.metadata.labels?.[PROTECT_LABEL];
+  if (label === undefined || label === 'enabled' || label === 'auto') return [];
   return [
-    `warning: applying this changes the namespace's label ${PROTECT_LABEL} from ${label} to enabled. While etcd-guard is down, no pod in the namespace can then be evicted, and etcd's pods can't be deleted, even with break-glass, unless the webhooks fail open (docs/operate/guard-down.md#what-is-denied-while-etcd-guard-is-down)`,
+    `warning: applying this changes the namespace's label ${PROTECT_LABEL} from ${label} to enabled, which turns protection on for all of its etcd clusters`,
   ];
 }
 

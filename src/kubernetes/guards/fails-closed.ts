@@ -1,8 +1,11 @@
 /* Which requests the API server denies while etcd-guard is down. deploy/chart/templates/_conditions.tpl makes the same tests. */
 
-/** An eviction shows only the pod's name. An ordinal shows that the pod belongs to a StatefulSet. */
+/** The name of a Deployment's or a CronJob's pod: a hash or a minute, or else 58 characters, and then five random ones. */
+const GENERATED_NAME = /(?:-(?:[4-9bcdf]{6,10}|[0-9]{8})-|^.{58})[bcdfghj-np-tv-xz24-9]{5}$/;
+
+/** An eviction shows only the pod's name. */
 export function doesEvictionFailClosed(podName: string): boolean {
-  return /etcd|-[0-9]{1,3}$/.test(podName);
+  return podName.includes('etcd') || !GENERATED_NAME.test(podName);
 }
 
 interface ClaimMetadata {

@@ -91,12 +91,9 @@ const PROTECTED_NAMESPACE_SELECTOR = {
 
 /** Filters for pods that look like etcd. */
 export const LOOKS_LIKE_ETCD = 'looks-like-etcd';
-/** These two split the requests in namespaces labelled `auto` into etcd's and the others. */
+/** These two split the requests into etcd's and the others. */
 export const WAITS_FOR_GUARD = 'waits-for-guard';
 export const NEED_NOT_WAIT = 'need-not-wait-for-guard';
-/** These two split the requests about pods in namespaces labelled `enabled`, where only claims are picked by name. */
-export const NOT_HEALING = 'not-healing';
-export const HEALING = 'healing';
 
 /** Returns the webhook to assume if the configuration can't be read or parsed. */
 function buildAssumedWebhook(endpoint: keyof typeof PATHS): Webhook {
@@ -193,14 +190,13 @@ export function filtersForEtcdPods(scope: WebhookScope, { labels }: NamespaceLab
   return podWebhooks.every(({ matchConditions }) => matchConditions.some(({ name }) => name === LOOKS_LIKE_ETCD));
 }
 
-/** Returns the kinds of request that, while etcd-guard is down, are denied only for some objects (fails-closed.ts). */
-export function listClosedByName(scope: WebhookScope, { labels }: NamespaceLabels): ('evictions' | 'claims')[] {
+/** True if, while etcd-guard is down, evictions and PVC deletions are denied only for some names (fails-closed.ts). */
+export function isClosedByName(scope: WebhookScope, { labels }: NamespaceLabels): boolean {
   const webhooks = scope.webhooks.filter(({ namespaceSelector }) => matchesLabels(namespaceSelector, labels));
   const closed = webhooks.filter(({ failurePolicy }) => failurePolicy !== 'Ignore');
   const conditions = new Set(closed.flatMap(({ matchConditions }) => matchConditions.map(({ name }) => name)));
   // With the failure policy Fail, both halves of a webhook fail closed, so names don't matter.
-  if (conditions.has(WAITS_FOR_GUARD) && !conditions.has(NEED_NOT_WAIT)) return ['evictions', 'claims'];
-  return conditions.has(NOT_HEALING) && !conditions.has(HEALING) ? ['claims'] : [];
+  return conditions.has(WAITS_FOR_GUARD) && !conditions.has(NEED_NOT_WAIT);
 }
 
 /** Returns why the webhook is not called in a namespace, or null if it is. */

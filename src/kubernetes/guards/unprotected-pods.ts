@@ -3,7 +3,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { onApiError, type ApiGetter, API_TIMEOUT_MS } from '../api/api.ts';
 import {
-  listClosedByName,
+  isClosedByName,
   filtersForEtcdPods,
   findNamespaceGap,
   type NamespaceLabels,
@@ -22,8 +22,8 @@ export const SUGGESTED_LABEL = 'etcd-guard.io/runs=etcd';
 export interface Protection {
   /** Why their deletions are not reviewed. Null if they are reviewed, or if that is not known. */
   readonly protectionGap: ProtectionGap | null;
-  /** While etcd-guard is down, requests of these kinds are denied only for the pods or PVCs that fails-closed.ts names. */
-  readonly closedByName?: ReturnType<typeof listClosedByName> | undefined;
+  /** True if, while etcd-guard is down, requests are denied only for the pods and PVCs that fails-closed.ts names. */
+  readonly closedByName?: boolean | undefined;
 }
 
 export function findProtection(
@@ -33,7 +33,7 @@ export function findProtection(
 ): Protection {
   return {
     protectionGap: findProtectionGap(scope, namespace, pods),
-    closedByName: listClosedByName(scope, namespace),
+    closedByName: isClosedByName(scope, namespace),
   };
 }
 

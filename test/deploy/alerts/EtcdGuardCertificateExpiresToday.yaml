@@ -16,7 +16,7 @@ tests:
           - exp_labels: { severity: critical, job: 'etcd-guard', instance: '10.0.0.1:8080' }
             exp_annotations:
               summary: 'The certificate that etcd-guard serves at 10.0.0.1:8080 has less than a day left, or has expired.'
-              description: "Time left (negative if expired): 23h 54m 0s. With an expired certificate, pods in protected namespaces can't be deleted (failurePolicy Fail) or are not protected (Ignore)."
+              description: "Time left (negative if expired): 23h 54m 0s. With an expired certificate, etcd pods can't be deleted, or are not protected with failurePolicy Ignore."
               runbook: docs/runbooks/EtcdGuardCertificateExpiresToday.md
       - alertname: EtcdGuardCertificateExpiresToday
         eval_time: 42m
@@ -33,7 +33,7 @@ tests:
           - exp_labels: { severity: critical, job: 'etcd-guard', instance: '10.0.0.1:8080' }
             exp_annotations:
               summary: 'The certificate that etcd-guard serves at 10.0.0.1:8080 has less than a day left, or has expired.'
-              description: "Time left (negative if expired): -1h 10m 0s. With an expired certificate, pods in protected namespaces can't be deleted (failurePolicy Fail) or are not protected (Ignore)."
+              description: "Time left (negative if expired): -1h 10m 0s. With an expired certificate, etcd pods can't be deleted, or are not protected with failurePolicy Ignore."
               runbook: docs/runbooks/EtcdGuardCertificateExpiresToday.md
   - name: 'Near miss: a day and an hour.'
     interval: 1m

@@ -18,7 +18,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: 'No replica of etcd-guard is ready.'
-              description: "With failurePolicy Fail, etcd pods can't be deleted, and evictions in protected namespaces can fail. With Ignore, etcd pods are not protected. etcd itself is not affected. This ends as soon as a replica is ready."
+              description: "etcd pods can't be deleted, and evictions in protected namespaces can fail. With failurePolicy Ignore, etcd pods are not protected instead. etcd itself is not affected. This ends as soon as a replica is ready."
               runbook: docs/runbooks/EtcdGuardDown.md
       - alertname: EtcdGuardDown
         eval_time: 8m
@@ -40,7 +40,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: 'No replica of etcd-guard is ready.'
-              description: "With failurePolicy Fail, etcd pods can't be deleted, and evictions in protected namespaces can fail. With Ignore, etcd pods are not protected. etcd itself is not affected. This ends as soon as a replica is ready."
+              description: "etcd pods can't be deleted, and evictions in protected namespaces can fail. With failurePolicy Ignore, etcd pods are not protected instead. etcd itself is not affected. This ends as soon as a replica is ready."
               runbook: docs/runbooks/EtcdGuardDown.md
   - name: 'Near miss: one after the other restarts, but never both at once for two minutes.'
     interval: 1m

@@ -4,7 +4,7 @@ tests:
   - name: 'For the first time: the series begins at 1.'
     interval: 1m
     input_series:
-      - series: 'apiserver_admission_webhook_fail_open_count{name="pods.auto.etcd-guard.io",type="validating",job="apiserver",instance="10.0.0.1:6443"}'
+      - series: 'apiserver_admission_webhook_fail_open_count{name="pods.etcd-guard.io",type="validating",job="apiserver",instance="10.0.0.1:6443"}'
         values: '_x20 1+0x40'
       - series: 'up{job="apiserver",instance="10.0.0.1:6443"}'
         values: '1+0x60'
@@ -17,17 +17,17 @@ tests:
       - alertname: EtcdGuardReviewSkipped
         eval_time: 20m
         exp_alerts:
-          - exp_labels: { severity: warning, name: pods.auto.etcd-guard.io }
+          - exp_labels: { severity: warning, name: pods.etcd-guard.io }
             exp_annotations:
-              summary: 'The API server allowed a request without a check, because the webhook pods.auto.etcd-guard.io failed.'
+              summary: 'The API server allowed a request without a check, because the webhook pods.etcd-guard.io failed.'
               description: 'In the last 15 minutes, etcd-guard timed out or was unreachable. The metric does not show whether the request concerned etcd. Check that each etcd cluster has a leader, its members and its PVCs.'
               runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alertname: EtcdGuardReviewSkipped
         eval_time: 34m
         exp_alerts:
-          - exp_labels: { severity: warning, name: pods.auto.etcd-guard.io }
+          - exp_labels: { severity: warning, name: pods.etcd-guard.io }
             exp_annotations:
-              summary: 'The API server allowed a request without a check, because the webhook pods.auto.etcd-guard.io failed.'
+              summary: 'The API server allowed a request without a check, because the webhook pods.etcd-guard.io failed.'
               description: 'In the last 15 minutes, etcd-guard timed out or was unreachable. The metric does not show whether the request concerned etcd. Check that each etcd cluster has a leader, its members and its PVCs.'
               runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alertname: EtcdGuardReviewSkipped
@@ -60,7 +60,7 @@ tests:
   - name: 'On an API server that has just restarted, and counts to where it was before.'
     interval: 1m
     input_series:
-      - series: 'apiserver_admission_webhook_fail_open_count{name="other-pods.auto.etcd-guard.io",type="validating",job="apiserver",instance="10.0.0.1:6443"}'
+      - series: 'apiserver_admission_webhook_fail_open_count{name="other-pods.etcd-guard.io",type="validating",job="apiserver",instance="10.0.0.1:6443"}'
         values: '1+0x20 stale 1+0x38'
       - series: 'up{job="apiserver",instance="10.0.0.1:6443"}'
         values: '1+0x60'
@@ -73,9 +73,9 @@ tests:
       - alertname: EtcdGuardReviewSkipped
         eval_time: 22m
         exp_alerts:
-          - exp_labels: { severity: warning, name: other-pods.auto.etcd-guard.io }
+          - exp_labels: { severity: warning, name: other-pods.etcd-guard.io }
             exp_annotations:
-              summary: 'The API server allowed a request without a check, because the webhook other-pods.auto.etcd-guard.io failed.'
+              summary: 'The API server allowed a request without a check, because the webhook other-pods.etcd-guard.io failed.'
               description: 'In the last 15 minutes, etcd-guard timed out or was unreachable. The metric does not show whether the request concerned etcd. Check that each etcd cluster has a leader, its members and its PVCs.'
               runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alertname: EtcdGuardReviewSkipped
@@ -84,7 +84,7 @@ tests:
   - name: 'Near miss: long ago, and Prometheus begins to scrape.'
     interval: 1m
     input_series:
-      - series: 'apiserver_admission_webhook_fail_open_count{name="pods.auto.etcd-guard.io",type="validating",job="apiserver",instance="10.0.0.1:6443"}'
+      - series: 'apiserver_admission_webhook_fail_open_count{name="pods.etcd-guard.io",type="validating",job="apiserver",instance="10.0.0.1:6443"}'
         values: '_x20 3+0x40'
       - series: 'up{job="apiserver",instance="10.0.0.1:6443"}'
         values: '_x20 1+0x40'

@@ -22,7 +22,7 @@ tests:
           - exp_labels: { severity: warning, operation: delete }
             exp_annotations:
               summary: "Reviews of kind delete are close to the webhook's timeout."
-              description: "One review in a hundred takes more than 9.95s. The webhook's timeout is 10 s. Requests that time out are denied (failurePolicy Fail) or allowed without a check (Ignore)."
+              description: "One review in a hundred takes more than 9.95s. The webhook's timeout is 10 s. Requests for etcd pods that time out are denied, or allowed without a check with failurePolicy Ignore."
               runbook: docs/runbooks/EtcdGuardReviewsSlow.md
       - alertname: EtcdGuardReviewsSlow
         eval_time: 35m

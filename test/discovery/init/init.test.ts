@@ -155,13 +155,13 @@ describe('etcd-guard init', () => {
   });
 
   test.each([
-    ['auto', 'from auto to enabled'],
+    ['auto', undefined],
     ['disabled', 'from disabled to enabled'],
     ['enabled', undefined],
-  ])('warns if it changes the label of a namespace that is %s', async (value, change) => {
+  ])('warns only if it turns protection on, in a namespace that is %s', async (value, change) => {
     const namespace = namespaceObject('default', { 'etcd-guard.io/protect': value });
     const { exitCode, out, err } = await run(new FakeKubernetes(...buildPods(PLAIN_FLAGS), namespace));
-    expect(/^namespace default\n {2}warning: .* (from \w+ to \w+)\. .*break-glass/m.exec(err)?.[1]).toBe(change);
+    expect(/^namespace default\n {2}warning: .* (from \w+ to \w+)/m.exec(err)?.[1]).toBe(change);
     expect({ exitCode, out }).toEqual({ exitCode: 0, out: PROTECTION });
   });
 

@@ -93,7 +93,6 @@ describe('the README and docs/install/installation.md, in sequence', { timeout: 
 
   test("init warns of what its manifests would change about auto-protect's EtcdGuard", async () => {
     const { stderr } = await checkout.attempt(readBlock('docs/protect/protect-your-etcd.md:print'));
-    expect(stderr).toContain('etcd-guard.io/protect from auto to enabled');
     expect(stderr).toContain('policy.shutdown of EtcdGuard etcd from Allow to Deny');
   });
 

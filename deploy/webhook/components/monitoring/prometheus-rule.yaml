@@ -18,8 +18,8 @@ spec:
             severity: critical
           annotations:
             summary: No replica of etcd-guard is ready.
-            description: With failurePolicy Fail, etcd pods can't be deleted, and evictions in protected
-              namespaces can fail. With Ignore, etcd pods are not protected. etcd itself is not
+            description: etcd pods can't be deleted, and evictions in protected namespaces can fail. With
+              failurePolicy Ignore, etcd pods are not protected instead. etcd itself is not
               affected. This ends as soon as a replica is ready.
             runbook: docs/runbooks/EtcdGuardDown.md
         - alert: EtcdGuardReplicaDown
@@ -287,13 +287,13 @@ spec:
         - alert: EtcdGuardReviewSkipped
           expr: |-
             sum by (cluster, name) (
-              increase(apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}[15m]) > 0
+              increase(apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|claims|statefulsets)[.]etcd-guard[.]io"}[15m]) > 0
                 or
-              apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}
+              apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|claims|statefulsets)[.]etcd-guard[.]io"}
                 and on (cluster, job, instance) (up offset 15m == 1)
                 unless apiserver_admission_webhook_fail_open_count offset 15m
                 or
-              apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}
+              apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|claims|statefulsets)[.]etcd-guard[.]io"}
                 and on (cluster, job, instance) (process_start_time_seconds > time() - 900)
             )
           labels:
@@ -339,8 +339,8 @@ spec:
           annotations:
             summary: Reviews of kind {{ $labels.operation }} are close to the webhook's timeout.
             description: One review in a hundred takes more than {{ $value | humanizeDuration }}. The webhook's
-              timeout is 10 s. Requests that time out are denied (failurePolicy Fail) or allowed
-              without a check (Ignore).
+              timeout is 10 s. Requests for etcd pods that time out are denied, or allowed without a
+              check with failurePolicy Ignore.
             runbook: docs/runbooks/EtcdGuardReviewsSlow.md
         - alert: EtcdGuardEtcdCallsSlow
           expr: |-
@@ -391,8 +391,8 @@ spec:
             summary: The certificate that etcd-guard serves at {{ $labels.instance }} has less than a day left,
               or has expired.
             description: "Time left (negative if expired): {{ $value | humanizeDuration }}. With an expired
-              certificate, pods in protected namespaces can't be deleted (failurePolicy Fail) or are
-              not protected (Ignore)."
+              certificate, etcd pods can't be deleted, or are not protected with failurePolicy
+              Ignore."
             runbook: docs/runbooks/EtcdGuardCertificateExpiresToday.md
         - alert: EtcdGuardReloadFailed
           expr: sum by (cluster, job, instance, file) (increase(etcdguard_reload_failures_total[1h])) > 0
