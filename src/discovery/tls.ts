@@ -117,7 +117,11 @@ function deriveClientCert(member: Member, namespaceData: NamespaceData): TlsFrag
     hostnames: names,
     memberCertificates,
   });
-  if (best !== undefined) return buildKeyPairFragment(best);
+  if (best !== undefined) {
+    const note = `Secret ${best.cert.name} also holds the CA's private key, which etcd-guard could then read: put a client certificate into another Secret, and run init again`;
+    const notes = holdsCaPrivateKey(best.cert, namespaceData, authorities) ? [note] : [];
+    return mergeFragments(buildKeyPairFragment(best), buildFragment({}, ...notes));
+  }
   const details = problems.length === 0 ? '' : ` (${problems.join(', ')})`;
   const nameClause = names.length === 0 ? '' : ` for the DNS name ${names.join(' or ')}`;
   return buildIncompleteFragment(

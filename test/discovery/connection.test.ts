@@ -337,6 +337,12 @@ describe('choosing a client certificate', () => {
     });
   });
 
+  test("says so if the only one is stored with the CA's private key", async () => {
+    const withCaKey = { ...pair(client), 'ca.key': await ca.exportKey() };
+    const { notes } = connection(TWO_SECRETS, { authority: { 'tls.crt': ca.cert }, server: pair(server), withCaKey });
+    expect(notes).toContainEqual(expect.stringContaining("Secret withCaKey also holds the CA's private key"));
+  });
+
   test('takes none that the members would reject', async () => {
     const notAfter = new Date('2026-01-31T12:00:00Z');
     const notBefore = new Date('2026-01-01T12:00:00Z');

@@ -16,7 +16,7 @@ export function formatGuardCommand(args: string, guard: Pick<Guard, 'podsFrom'> 
  * command. In etcd-guard's pod, `init` can't read Secrets, and has to guess which client certificate etcd accepts.
  */
 export function describeLocalInit({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
-  return `install etcd-guard on your own machine (docs/reference/command-line.md#install), where it can read the Secrets, and run: kubectl etcd-guard init ${name} -n ${namespace} | kubectl apply -f -`;
+  return `install etcd-guard on your own machine (docs/reference/command-line.md#install), where it can read the Secrets, and run \`kubectl etcd-guard init ${name} -n ${namespace} | kubectl apply -f -\``;
 }
 
 /** Returns the command that suspends an EtcdGuard, so that its cluster can be shut down. */

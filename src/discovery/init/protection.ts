@@ -1,4 +1,5 @@
 import { describeHowToProtect } from '../../decision/messages/deletion-protection.ts';
+import { describeLocalInit } from '../../decision/messages/guard-command.ts';
 import { MAY_RUN_ELSEWHERE } from '../../decision/messages/out-of-reach.ts';
 import { PASSWORD_LINK } from '../../decision/messages/rejected-credentials.ts';
 import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
@@ -11,6 +12,7 @@ import type { DiscoveredCluster } from '../clusters.ts';
 import { discoverConnection, formSeveralClusters, type DiscoveredConnection } from '../connection.ts';
 import { mayBeBehindMesh, MESH_ADVICE, wantsUser } from '../diagnosis.ts';
 import type { OptionalReader } from '../optional-reader.ts';
+import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
 import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
 import { buildBudget, readDisruptionBudgets } from './budget.ts';
 import { describePolicyChanges, getKeptPolicy } from './changes.ts';
@@ -28,6 +30,8 @@ export interface Protection {
   readonly objects: readonly Json[] | null;
   readonly notes: readonly string[];
 }
+
+type TlsSpec = NonNullable<MembersSpec['tls']>;
 
 /** The means by which `init` learns more about an etcd than its namespace shows. */
 export interface InitContext {
@@ -73,10 +77,12 @@ export async function proposeProtection(
   const policy = await proposePolicy(cluster, testResult.kind === 'reached' ? testResult.voters : 0, reader);
   const { members, notes: secretNotes } = keepUserSecrets(connection.spec, existing);
   const objects = buildGuardObjects(cluster, members, policy.spec);
+  const unreadTls = getUnreadTls(members, namespace);
   const notes = [
     ...connection.notes,
     testResult.message,
-    ...adviseOnFailedTest(cluster, testResult, existing),
+    ...adviseOnFailedTest(cluster, testResult, existing, unreadTls),
+    ...warnOfUnreadSecrets(cluster, unreadTls),
     ...secretNotes,
     ...warnOfVotersWithoutPod(testResult, policy.size, cluster.members.length),
     ...policy.notes,
@@ -108,11 +114,31 @@ function adviseOnFailedTest(
   { members }: DiscoveredCluster,
   testResult: ConnectionTestResult,
   existing: EtcdGuard | undefined,
+  unreadTls: TlsSpec,
 ): readonly string[] {
   if (mayBeBehindMesh(members, testResult)) return [MESH_ADVICE];
+  // With another client certificate, etcd may need no password.
+  if (unreadTls.keySecret !== undefined) return [];
   if (!wantsUser(testResult) || existing?.spec.members.auth !== undefined) return [];
   return [
     `warning: etcd-guard can't protect this etcd without a password, and its pods show none. After you apply this, add the password (${PASSWORD_LINK})`,
+  ];
+}
+
+/** Returns the TLS settings if `init` may not read their Secrets, as in etcd-guard's pod. Otherwise returns none. */
+function getUnreadTls({ tls = {} }: MembersSpec, { namespaceData }: EtcdNamespace): TlsSpec {
+  return namespaceData.secrets === null ? tls : {};
+}
+
+function warnOfUnreadSecrets(cluster: DiscoveredCluster, tls: TlsSpec): readonly string[] {
+  const { secrets } = listReferencedObjects({ tls });
+  if (secrets.length === 0) return [];
+  const certificate =
+    tls.keySecret === undefined
+      ? ''
+      : ' etcd may also reject this client certificate, as when root logs in by another.';
+  return [
+    `warning: applying this lets etcd-guard read Secret ${secrets.join(' and ')}, which init can't read from here, and which may hold the CA's private key.${certificate} To check that, ${describeLocalInit(cluster)}`,
   ];
 }
 
