@@ -70,7 +70,7 @@ export function toUnboundClaim(claim: Claim): ClaimObject {
 }
 
 export function toVolume(
-  { name, claimName, claimUid, reclaimPolicy }: Volume,
+  { name, claimName, claimUid, reclaimPolicy, isTerminating }: Volume,
   provisioner: Provisioner,
 ): PersistentVolume {
   const source = {
@@ -82,7 +82,7 @@ export function toVolume(
   const annotations =
     provisioner === 'volumes by hand' ? {} : { 'pv.kubernetes.io/provisioned-by': 'example.com/disks' };
   return {
-    metadata: { name, annotations },
+    metadata: { name, annotations, ...(isTerminating && DELETED) },
     spec: {
       ...source,
       persistentVolumeReclaimPolicy: reclaimPolicy,

@@ -1,7 +1,7 @@
 // Replacements under deletion protection. The simulated PVCs have no "etcd" in their names.
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
-import { protect } from './deletion-policy.ts';
+import { protect, protectWithoutAnswers } from './deletion-policy.ts';
 import { DenialError, runCommand, type RunOptions } from './fake-ports.ts';
 import type { Shape } from './objects.ts';
 import { findFaults, snapshot } from './outcome.ts';
@@ -14,6 +14,12 @@ function create(shape: Shape, metadata: Pick<Claim, 'labels' | 'annotations'> = 
   const cluster = new SimulatedCluster(shape);
   for (const claim of cluster.claims) Object.assign(claim, structuredClone(metadata));
   protect(cluster);
+  return cluster;
+}
+
+function createWithoutAnswers(shape: Shape): SimulatedCluster {
+  const cluster = create(shape, { labels: LABELS });
+  protectWithoutAnswers(cluster);
   return cluster;
 }
 
@@ -117,5 +123,17 @@ describe("with Bitnami's script and a healthy member", () => {
     protect(cluster);
     const { output } = await replace(cluster, { read: (text) => paste(text, cluster) }, before);
     expect(output).toMatch(/Warning: deletion protection would keep the PVC data-kv-1[^]*this run goes on/);
+  });
+});
+
+describe('if no member has answered etcd-guard', () => {
+  test('a healthy member without a start script waits for the status, despite the label', async () => {
+    expect((await replace(createWithoutAnswers({}))).output).toMatch(WAITS);
+  });
+
+  test("a dead member with Bitnami's script is replaced", async () => {
+    const cluster = createWithoutAnswers({ start: 'Bitnami' });
+    failLongAgo(cluster);
+    expect((await replace(cluster)).output).not.toMatch(WAITS);
   });
 });

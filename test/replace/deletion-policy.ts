@@ -4,10 +4,13 @@ import type { Claim, SimulatedCluster } from './simulated-cluster.ts';
 export class DeletionPolicy {
   readonly #cluster: SimulatedCluster;
   readonly #delayMs: number;
+  /** False if no member has ever answered etcd-guard, as behind a NetworkPolicy. The status alone decides then. */
+  readonly #haveMembersAnswered: boolean;
   /** When each PVC's member was last healthy, by the PVC's UID. */
   readonly #healthyAtMs = new Map<string, number>();
 
-  constructor(cluster: SimulatedCluster, delayMs: number) {
+  constructor(cluster: SimulatedCluster, delayMs: number, haveMembersAnswered: boolean) {
+    this.#haveMembersAnswered = haveMembersAnswered;
     this.#cluster = cluster;
     this.#delayMs = delayMs;
     this.tick();
@@ -22,12 +25,18 @@ export class DeletionPolicy {
   /** Any break-glass annotation counts as expired. */
   keeps({ uid, labels = {}, annotations = {}, isTerminating }: Claim): boolean {
     const hasOverride = 'etcd-guard.io/break-glass' in annotations || labels['etcd-guard.io/protect'] === 'disabled';
-    if (isTerminating || (Object.values(labels).includes('etcd') && !hasOverride)) return false;
+    const isLeftToWebhook = this.#haveMembersAnswered && Object.values(labels).includes('etcd') && !hasOverride;
+    if (isTerminating || isLeftToWebhook) return false;
     return this.#cluster.nowMs - (this.#healthyAtMs.get(uid) ?? -Infinity) < this.#delayMs;
   }
 }
 
 /** Turns the policy on, with a status that takes this long to show a removal or a crash. */
 export function protect(cluster: SimulatedCluster, delayMs = 60_000): void {
-  cluster.policy = new DeletionPolicy(cluster, delayMs);
+  cluster.policy = new DeletionPolicy(cluster, delayMs, true);
+}
+
+/** Turns the policy on, with records of PVCs whose members have never answered. */
+export function protectWithoutAnswers(cluster: SimulatedCluster): void {
+  cluster.policy = new DeletionPolicy(cluster, 60_000, false);
 }

@@ -180,7 +180,7 @@ function createKubernetes(cluster: SimulatedCluster, witness: Witness): Kubernet
       return volume === undefined ? null : toVolume(volume, cluster.provisioner);
     },
     readService: async () => ({ spec: { publishNotReadyAddresses: true } }),
-    findDefaultStorageClass: async () => null,
+    listStorageClasses: async () => ({ names: [], defaultName: null }),
     isAllowed: async () => true,
     isDenial: (error) => error instanceof DenialError,
     isPolicyDenial: (error) => error instanceof PolicyDenialError,

@@ -1,10 +1,11 @@
 import type { V1Container, V1StatefulSetSpec } from '@kubernetes/client-node';
 import { expect, test } from 'vitest';
+import { AUTO_MADE_LABELS, DISCOVERED_ANNOTATION } from '../../src/kubernetes/guards/auto-made.ts';
 import { REPLACE_ANNOTATION } from '../../src/objects/replace-annotation.ts';
 import { PHASE_ANNOTATION } from '../../src/objects/restore-annotation.ts';
 import { refuse, type Refusal } from '../../src/replace/plan/refusals.ts';
 import { buildGuard } from './api-objects.ts';
-import { protect } from './deletion-policy.ts';
+import { protect, protectWithoutAnswers } from './deletion-policy.ts';
 import { DenialError, runCommand, type RunOptions } from './fake-ports.ts';
 import { getPeerUrl, setVariable, usePeerTls, type Shape } from './objects.ts';
 import { snapshot } from './outcome.ts';
@@ -57,6 +58,12 @@ function addInitContainer({ template }: V1StatefulSetSpec): void {
   Object.assign(template.spec ?? {}, { initContainers: [{ name: 'seed', command }] });
 }
 
+function buildDataOnlyGuard() {
+  const guard = buildGuard();
+  const annotations = { [DISCOVERED_ANNOTATION]: '{"dataOnly":true}' };
+  return { ...guard, metadata: { ...guard.metadata, labels: AUTO_MADE_LABELS, annotations } };
+}
+
 const BACKUP_POD = {
   metadata: { name: 'backup-1' },
   spec: { containers: [], volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data-kv-1' } }] },
@@ -75,6 +82,12 @@ const CASES: Readonly<Record<Exclude<Refusal['kind'], 'rollout-needs-health'>, r
     },
   ],
   'no-guard': [{ kubernetes: { listGuards: async () => [] }, says: /no EtcdGuard selects kv-1[^]*etcd-guard init kv/ }],
+  'data-only': [
+    {
+      kubernetes: { listGuards: async () => [buildDataOnlyGuard()] },
+      says: /keeps only the data[^]*\n {2}etcd-guard init kv -n shop\n/,
+    },
+  ],
   'bad-guard': [
     { kubernetes: { listGuards: async () => [buildGuard('a'), buildGuard('b')] }, says: /more than one EtcdGuard/ },
     {
@@ -356,6 +369,22 @@ const CASES: Readonly<Record<Exclude<Refusal['kind'], 'rollout-needs-health'>, r
       says: /keep the PVC data-kv-1 for[^]*\n {2}kubectl -n shop label pvc data-kv-1 --overwrite etcd-guard.io\/runs=etcd\n/,
     },
   ],
+  'claim-kept': [
+    {
+      start: 'Bitnami',
+      prepare(cluster) {
+        for (const claim of cluster.claims) claim.labels = { chart: 'etcd' };
+        protectWithoutAnswers(cluster);
+      },
+      says: /keep the PVC data-kv-1 after[^]*\n {2}kubectl -n shop delete pvc data-kv-1 --dry-run=server\n/,
+    },
+  ],
+  'no-storage-class': [
+    {
+      change: (spec) => spec.volumeClaimTemplates?.forEach((template) => (template.spec = { storageClassName: 'ssd' })),
+      says: /new PVC data-kv-1, because the StorageClass ssd does not exist/,
+    },
+  ],
   'script-never-adds': [
     {
       start: 'Bitnami',
@@ -423,7 +452,10 @@ test.each(ALL)(
     const options = { ...rest, kubernetes: { listGuards: async () => [guard], ...rest.kubernetes } };
     const before = snapshot(cluster);
     // --force skips no other check.
-    const request = { force: !['not-retainable', 'named-directory'].includes(kind), ...options.request };
+    const request = {
+      force: !['not-retainable', 'named-directory', 'no-storage-class'].includes(kind),
+      ...options.request,
+    };
 
     const { exitCode, output, changes } = await runCommand(cluster, { ...options, request });
 

@@ -148,7 +148,7 @@ describe('behind a Service that publishes only Ready pods', () => {
   });
 
   test("a user who can't read Services or StorageClasses gets a note", async () => {
-    const kubernetes = { readService: deny, findDefaultStorageClass: deny };
+    const kubernetes = { readService: deny, listStorageClasses: deny };
     const output = await replace(new SimulatedCluster({ change: usePeerTls }), { kubernetes });
     expect(output).toContain('the Service kv is missing, or you may not read it');
   });
@@ -228,7 +228,10 @@ describe('the plan compares the old PVC with its template', () => {
         .map(toClaim)
         .map((claim) => Object.assign(claim, { spec: { storageClassName: 'standard', ...claim.spec, ...old } }));
     const output = await replace(cluster, {
-      kubernetes: { listClaims, findDefaultStorageClass: async () => 'standard' },
+      kubernetes: {
+        listClaims,
+        listStorageClasses: async () => ({ names: ['standard', 'hdd'], defaultName: 'standard' }),
+      },
     });
     expect(
       output

@@ -32,6 +32,7 @@ export interface Volume extends Disk {
   /** Null if somebody has made the volume available again. */
   claimUid: string | null;
   isOnLostNode?: boolean;
+  isTerminating?: boolean;
 }
 
 export interface Claim {
@@ -287,7 +288,7 @@ export class SimulatedCluster {
   #finishDeletion(claim: Claim): void {
     if (this.pods.some(({ claims }) => claims?.includes(claim))) return;
     this.claims = this.claims.filter((other) => other !== claim);
-    if (claim.volume?.reclaimPolicy === 'Delete')
+    if (claim.volume?.reclaimPolicy === 'Delete' || claim.volume?.isTerminating)
       this.volumes = this.volumes.filter((volume) => volume !== claim.volume);
   }
 

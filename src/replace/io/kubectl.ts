@@ -55,11 +55,11 @@ export class ReplaceKubectl extends Kubectl implements Kubernetes {
   }
 
   /** Of several default classes, Kubernetes uses the newest. */
-  async findDefaultStorageClass(): Promise<string | null> {
+  async listStorageClasses(): ReturnType<Kubernetes['listStorageClasses']> {
     const args = ['storageclasses.storage.k8s.io', '--sort-by=.metadata.creationTimestamp'];
     const { items } = await this.get<{ items: KubernetesObject[] }>(...args);
     const newest = items.findLast(({ metadata }) => metadata.annotations?.[DEFAULT_CLASS_ANNOTATION] === 'true');
-    return newest?.metadata.name ?? null;
+    return { names: items.map(({ metadata }) => metadata.name), defaultName: newest?.metadata.name ?? null };
   }
 
   async isAllowed(permission: Permission): Promise<boolean> {

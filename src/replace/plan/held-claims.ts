@@ -8,7 +8,8 @@ const PROTECT_LABEL = 'etcd-guard.io/protect';
 
 /**
  * Returns the arguments of the kubectl commands after which the policy leaves the PVC to the webhook, which asks etcd.
- * Returns none if it does so already. An override makes the webhook fail open, so the policy decides such a PVC too.
+ * Returns none if no label or annotation is in the way. An override makes the webhook fail open, so the policy decides
+ * such a PVC too.
  */
 export function listCommandsToAskEtcd({ metadata = {} }: Claim): readonly string[] {
   const { name, labels = {}, annotations = {} } = metadata;

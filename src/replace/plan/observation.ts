@@ -54,6 +54,11 @@ export function isTerminating({ metadata }: Pod | Claim): boolean {
   return metadata?.deletionTimestamp !== undefined;
 }
 
+/** True if the PersistentVolume will be deleted with its PVC, whatever its reclaim policy. */
+export function isVolumeTerminating({ volumes }: Pick<Objects, 'volumes'>, name: string): boolean {
+  return volumes.get(name)?.object?.metadata?.deletionTimestamp !== undefined;
+}
+
 export function isScheduled({ spec }: Pod): boolean {
   return Boolean(spec?.nodeName);
 }

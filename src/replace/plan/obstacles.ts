@@ -5,21 +5,23 @@
 import { isHidden } from '../../pods/etcd-config/environment.ts';
 import type { Claim, Service } from '../../repair/objects.ts';
 import { parseQuantity } from '../../text/quantity.ts';
-import type { Objects, VolumeState } from './observation.ts';
+import { isVolumeTerminating, type Objects, type VolumeState } from './observation.ts';
 import { buildPod } from './pod.ts';
 import { listOldClaims } from './progress.ts';
 import type { ReplaceRecord } from './record.ts';
-import type { NamedDirectory, ObstacleRefusal } from './refusals.ts';
+import type { MissingClass, NamedDirectory, ObstacleRefusal } from './refusals.ts';
 import { readSettings, type Settings } from './settings.ts';
 import { isYes, readTemplate } from './template.ts';
 import { findNamedDirectory, isStatic } from './volumes.ts';
 
-/** A reason why the new member may not join, or why it gets another kind of volume. */
+/** A reason why the new member may not join, why it gets another kind of volume, or why the old one can't be kept. */
 export type Warning =
   | { readonly kind: 'may-not-resolve'; readonly service: string; readonly isServiceKnown: boolean }
   | { readonly kind: 'script-may-not-add' }
   | { readonly kind: 'old-data-returns'; readonly claim: string; readonly path: string }
   | { readonly kind: 'needs-free-volume'; readonly claim: string; readonly volume: string }
+  | { readonly kind: 'volume-terminating'; readonly volume: string }
+  | ({ readonly kind: 'no-storage-class' } & MissingClass)
   | {
       readonly kind: 'smaller-claim' | 'other-class';
       readonly claim: string;
@@ -31,17 +33,24 @@ export type Obstacle =
   | { readonly refusal: ObstacleRefusal; readonly warning?: undefined }
   | { readonly refusal?: undefined; readonly warning: Warning };
 
+export interface StorageClasses {
+  readonly names: readonly string[];
+  /** The class of a PVC that names none. */
+  readonly defaultName: string | null;
+}
+
 /** The objects that only these checks read. The permissions to read them are optional. */
 export interface OptionalObjects {
   /** The Service that `findPeerService` names. Null if it can't be read. */
   readonly service: Service | null;
-  readonly defaultStorageClass: string | null;
+  /** Null if they can't be read. */
+  readonly storageClasses: StorageClasses | null;
 }
 
 export function listObstacles(
   record: ReplaceRecord,
   objects: Objects,
-  { service, defaultStorageClass, force }: OptionalObjects & { readonly force: boolean },
+  { service, storageClasses, force }: OptionalObjects & { readonly force: boolean },
 ): readonly Obstacle[] {
   const { container, scriptAddsMember } = readTemplate(objects);
   const settings = readSettings(container, buildPod(objects.statefulSet, objects.podName), objects);
@@ -50,7 +59,9 @@ export function listObstacles(
     ...(scriptAddsMember ? listScriptObstacles(settings) : []),
     ...listPeerNameObstacles(objects, settings, service),
     ...claims.flatMap((claim) => listVolumeObstacles(claim, objects, force)),
-    ...claims.flatMap((claim) => listTemplateWarnings(claim, objects, defaultStorageClass)),
+    ...claims.flatMap((claim) => listClassObstacles(claim, objects, storageClasses, force)),
+    ...claims.flatMap((claim) => listTemplateWarnings(claim, objects, storageClasses?.defaultName ?? null)),
+    ...claims.flatMap((claim) => listTerminationWarnings(claim, objects)),
   ];
 }
 
@@ -125,6 +136,32 @@ function toNamedDirectoryObstacle(
   return force
     ? { warning: { kind: 'old-data-returns', ...place } }
     : { refusal: { kind: 'named-directory', ...place } };
+}
+
+/** Volumes that somebody makes by hand need no StorageClass, so this refuses only if the old one was provisioned. */
+function listClassObstacles(
+  old: Claim,
+  objects: Objects,
+  classes: StorageClasses | null,
+  force: boolean,
+): readonly Obstacle[] {
+  const volume = objects.volumes.get(old.spec?.volumeName ?? '')?.object;
+  const missing = classes && findMissingClass(old, objects, classes);
+  if (missing === null || (volume && isStatic(volume))) return [];
+  const obstacle = { kind: 'no-storage-class', ...missing } as const;
+  return [volume && !force ? { refusal: obstacle } : { warning: obstacle }];
+}
+
+function findMissingClass(old: Claim, objects: Objects, { names, defaultName }: StorageClasses): MissingClass | null {
+  const claim = old.metadata?.name ?? '';
+  const storageClass = getStorageClass(findClaimTemplate(claim, objects)) ?? defaultName;
+  // A PVC with an empty class asks for no provisioner. Nor did the old PVC, if it has no class.
+  const isMissing = storageClass === null ? getStorageClass(old) : storageClass && !names.includes(storageClass);
+  return isMissing ? { claim, storageClass } : null;
+}
+
+function listTerminationWarnings({ spec: { volumeName: volume = '' } = {} }: Claim, objects: Objects): Obstacle[] {
+  return isVolumeTerminating(objects, volume) ? [{ warning: { kind: 'volume-terminating', volume } }] : [];
 }
 
 /** Compares requests, because a volume may be larger than what its PVC asked for. */

@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { isMemberId, type MemberId } from '../../decision/member-id.ts';
 import type { PersistentVolume } from '../../repair/objects.ts';
-import { findClaim, findPod, isScheduled, type Objects, type Observation } from './observation.ts';
+import { findClaim, findPod, isScheduled, isVolumeTerminating, type Objects, type Observation } from './observation.ts';
 import { findPodToDelete, getProgress, listOldClaims } from './progress.ts';
 import type { OldClaim, ReplaceRecord } from './record.ts';
 import { readTemplate } from './template.ts';
@@ -46,14 +46,14 @@ export interface OldData {
   readonly member: { readonly kind: 'new' | 'old'; readonly id: MemberId };
 }
 
-/** Returns the retained volumes whose PVCs are gone. Leaves out one that has been bound to another PVC since. */
+/** Returns the retained volumes whose PVCs are gone. Leaves out one that is Terminating, or has another PVC now. */
 export function listOldVolumes(record: ReplaceRecord, objects: Objects): readonly OldVolume[] {
   const remaining = new Set(listOldClaims(record, objects).map(({ metadata }) => metadata?.uid));
   return record.claims.flatMap((claim) => {
     const { uid, volume: name = '' } = claim;
     const { kind, object } = objects.volumes.get(name) ?? {};
     const isOld = kind === 'retained' && object?.spec?.claimRef?.uid === uid && !remaining.has(uid);
-    return isOld ? { name, claim, object } : [];
+    return isOld && !isVolumeTerminating(objects, name) ? { name, claim, object } : [];
   });
 }
 

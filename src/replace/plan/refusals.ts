@@ -1,12 +1,13 @@
 import { ADD_MEMBER_LINK, formatRepairLink, formatReplacementLink } from '../../decision/messages/repair-page.ts';
 import { REPLACE_ANNOTATION } from '../../objects/replace-annotation.ts';
 import { ExpectedError } from '../../text/error.ts';
-import { truncateLine } from '../../text/sanitize.ts';
+import { toSingleLine, truncateLine } from '../../text/sanitize.ts';
 import { quoteForShell } from '../../text/shell.ts';
 
 /** Why the command does not begin, or does not go on. */
 export type Refusal =
-  | { readonly kind: 'no-stateful-set' | 'no-guard' | 'restore-unfinished' | 'unreadable-record' | 'not-confirmed' }
+  | { readonly kind: 'no-stateful-set' | 'no-guard' | 'data-only' }
+  | { readonly kind: 'restore-unfinished' | 'unreadable-record' | 'not-confirmed' }
   | { readonly kind: 'operator'; readonly owner: string }
   | { readonly kind: 'other-replacement'; readonly pod: string }
   | { readonly kind: 'bad-guard' | 'credentials' | 'login' | 'webhook'; readonly detail: string }
@@ -47,8 +48,16 @@ export type ObstacleRefusal =
   | { readonly kind: 'script-never-adds'; readonly because: 'not-on-kubernetes' | 'auto-tls' }
   /** `commands` are arguments of kubectl. */
   | { readonly kind: 'claim-held'; readonly claims: readonly string[]; readonly commands: readonly string[] }
+  | { readonly kind: 'claim-kept'; readonly claims: readonly string[] }
+  | ({ readonly kind: 'no-storage-class' } & MissingClass)
   | ({ readonly kind: 'named-directory' | 'named-directory-layout' } & NamedDirectory)
   | ({ readonly kind: 'named-directory-not-retainable'; readonly detail: string } & NamedDirectory);
+
+/** A PVC that no provisioner will serve. `storageClass` is null if it asks for the default class, and there is none. */
+export interface MissingClass {
+  readonly claim: string;
+  readonly storageClass: string | null;
+}
 
 /** A PVC whose volume is a directory that is named after it. */
 export interface NamedDirectory {
@@ -93,6 +102,7 @@ export function formatRefusal(refusal: Refusal, target: Target): string {
 function describeRefusal(refusal: Refusal, target: Target): readonly [cause: string, next: string] {
   const { pod, statefulSet, kubectl, formatCommand } = target;
   const byHand = `replace the member by hand: ${BY_HAND}`;
+  const init = `apply the manifests that this prints:\n  ${formatCommand('init', statefulSet)}`;
   switch (refusal.kind) {
     case 'no-stateful-set':
       return [
@@ -105,9 +115,11 @@ function describeRefusal(refusal: Refusal, target: Target): readonly [cause: str
         "replace the member as that operator's manual says.",
       ];
     case 'no-guard':
+      return [`no EtcdGuard selects ${pod}, and this command takes etcd's port and credentials from one`, init];
+    case 'data-only':
       return [
-        `no EtcdGuard selects ${pod}, and this command takes etcd's port and credentials from one`,
-        `apply the manifests that this prints:\n  ${formatCommand('init', statefulSet)}`,
+        `the EtcdGuard of ${pod} keeps only the data, and lacks the credentials for etcd that this command needs`,
+        init,
       ];
     case 'bad-guard':
       return [refusal.detail, `correct that first. For details, run:\n  ${formatCommand('status')}`];
@@ -269,6 +281,16 @@ function describeRefusal(refusal: Refusal, target: Target): readonly [cause: str
         `deletion protection would keep the PVC ${refusal.claims.join(' and ')} for up to half a minute after the member's removal, and meanwhile Bitnami's start script would add the member again on the old volume`,
         `run the following, so that etcd-guard asks etcd at the moment of the deletion. Then run this command again:\n  ${refusal.commands.map((command) => `${kubectl} ${command}`).join(' && ')}`,
       ];
+    case 'claim-kept':
+      return [
+        `deletion protection would keep the PVC ${refusal.claims.join(' and ')} after the member's removal, and Bitnami's start script would add the member again on the old volume`,
+        `see why, and what to do. This deletes nothing:\n  ${kubectl} delete pvc ${refusal.claims.join(' ')} --dry-run=server`,
+      ];
+    case 'no-storage-class':
+      return [
+        describeMissingClass(refusal),
+        `${refusal.storageClass === null ? 'make a StorageClass the default' : 'create that StorageClass again'}. If you provide the new volume yourself, add --force.`,
+      ];
     case 'named-directory':
       return [
         describeNamedDirectory(refusal),
@@ -285,6 +307,11 @@ function describeRefusal(refusal: Refusal, target: Target): readonly [cause: str
         'get the permission to patch PersistentVolumes. --force alone is not enough.',
       ];
   }
+}
+
+export function describeMissingClass({ claim, storageClass }: MissingClass): string {
+  const name = storageClass === null ? 'a default StorageClass' : `the StorageClass ${toSingleLine(storageClass)}`;
+  return `no volume would be provisioned for the new PVC ${claim}, because ${name} does not exist`;
 }
 
 function describeNamedDirectory({ claim, path }: NamedDirectory): string {

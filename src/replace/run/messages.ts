@@ -8,7 +8,7 @@ import { toSingleLine } from '../../text/sanitize.ts';
 import { findProblem, hasDoomedClaim, listOthers, listPodsThatRolloutWipes, listPodsToRoll } from '../plan/checks.ts';
 import { areRollingUpdatesOff, recordEdits } from '../plan/edits.ts';
 import type { Wait } from '../plan/next-step.ts';
-import { findPod, type Observation, type VolumeState } from '../plan/observation.ts';
+import { findPod, isVolumeTerminating, type Observation } from '../plan/observation.ts';
 import { findMember, getProgress, listOldClaims } from '../plan/progress.ts';
 import type { ReplaceRecord } from '../plan/record.ts';
 import { readTemplate, type MemberTemplate } from '../plan/template.ts';
@@ -65,7 +65,7 @@ function describeEdits({ strategy, state }: ReplaceRecord, { statefulSet }: Obse
 
 function describeDeletions(record: ReplaceRecord, observation: Observation, template: MemberTemplate): string[] {
   const claims = listOldClaims(record, observation).map(({ metadata, spec: { volumeName = '' } = {} }) => {
-    const fate = describeVolume(volumeName, observation.volumes.get(volumeName), template);
+    const fate = describeVolume(volumeName, observation, template);
     return `delete the PVC ${metadata?.name}, ${fate}`;
   });
   const pod = findPod(observation);
@@ -75,10 +75,12 @@ function describeDeletions(record: ReplaceRecord, observation: Observation, temp
   return [...claims, ...(isOld ? [`delete the pod ${record.pod}${force}${data}`] : [])];
 }
 
-function describeVolume(name: string, state: VolumeState | undefined, { scriptAddsMember }: MemberTemplate): string {
+function describeVolume(name: string, observation: Observation, { scriptAddsMember }: MemberTemplate): string {
+  const state = observation.volumes.get(name);
   if (state === undefined || state.kind === 'gone') return 'which has no volume';
   if (state.kind === 'not-retainable')
     return `which MAY DELETE THE DATA: its PersistentVolume ${name} can't be retained`;
+  if (isVolumeTerminating(observation, name)) return `and with it the PersistentVolume ${name}, which is Terminating`;
   const script = scriptAddsMember ? " (Bitnami's script may erase its data once the member is removed)" : '';
   return `but retain its PersistentVolume ${name}${script}`;
 }

@@ -7,7 +7,7 @@ import type { Observation } from '../plan/observation.ts';
 import { findPeerService, listObstacles, type Obstacle, type Warning } from '../plan/obstacles.ts';
 import { listOldClaims } from '../plan/progress.ts';
 import type { ReplaceRecord } from '../plan/record.ts';
-import { formatRefusal, formatServicePatch, refuse } from '../plan/refusals.ts';
+import { describeMissingClass, formatRefusal, formatServicePatch, refuse } from '../plan/refusals.ts';
 import { readTemplate } from '../plan/template.ts';
 import type { Kubernetes, Ports } from './ports.ts';
 import type { Request } from './request.ts';
@@ -30,10 +30,10 @@ export async function checkObstacles(
   };
   const name = findPeerService(observation);
   const service = name === null ? null : await kubernetes.readService(name).catch(ignoreDenial);
-  const defaultStorageClass = await kubernetes.findDefaultStorageClass().catch(ignoreDenial);
+  const storageClasses = await kubernetes.listStorageClasses().catch(ignoreDenial);
   const obstacles = listObstacles(record, observation, {
     service,
-    defaultStorageClass,
+    storageClasses,
     force: request.force || !mayRefuse,
   });
   const held = await listHeldClaimObstacles(record, observation, kubernetes);
@@ -52,7 +52,6 @@ async function listHeldClaimObstacles(
   if (!readTemplate(observation).scriptAddsMember) return [];
   const held: Claim[] = [];
   for (const claim of listOldClaims(record, observation)) {
-    if (listCommandsToAskEtcd(claim).length === 0) continue;
     await kubernetes.deleteClaim(claim, 'dry-run').catch((error: unknown) => {
       if (kubernetes.isPolicyDenial(error)) held.push(claim);
       // The webhook denies the deletion while a healthy member is listed, but sees its removal at once.
@@ -61,7 +60,9 @@ async function listHeldClaimObstacles(
   }
   if (held.length === 0) return [];
   const claims = held.map(({ metadata }) => metadata?.name ?? '');
-  return [{ refusal: { kind: 'claim-held', claims, commands: held.flatMap(listCommandsToAskEtcd) } }];
+  const commands = held.flatMap(listCommandsToAskEtcd);
+  // No label helps if the member has never answered etcd-guard, or if the status names no leader.
+  return [{ refusal: commands.length > 0 ? { kind: 'claim-held', claims, commands } : { kind: 'claim-kept', claims } }];
 }
 
 function describeWarning(warning: Warning, request: Request): string {
@@ -79,6 +80,10 @@ function describeWarning(warning: Warning, request: Request): string {
       return `the new PVC ${warning.claim} gets the old directory ${toSingleLine(warning.path)}. Once the old pod is gone, this command prints how to move the old data aside, for which you must be root on the machine with that directory.`;
     case 'needs-free-volume':
       return `the PersistentVolume ${warning.volume} was not provisioned on demand, so the new PVC ${warning.claim} may need a free volume. Without one, ${pod} stays Pending until you add a volume or free the old disk. This command then prints how.`;
+    case 'no-storage-class':
+      return `${describeMissingClass(warning)}. Without a free volume, ${pod} stays Pending until you add one.`;
+    case 'volume-terminating':
+      return `the PersistentVolume ${warning.volume} is Terminating, so it can't be kept: Kubernetes deletes it with its PVC. If you may need the old data, first note where it is stored:\n  ${request.kubectl} get pv ${warning.volume} -o yaml`;
     case 'smaller-claim':
       return `the new PVC ${warning.claim} will request ${warning.is}, as the volumeClaimTemplate says, but the old one requests ${warning.was}. Check that etcd's data fits.`;
     case 'other-class':

@@ -9,6 +9,7 @@ import type { LivePod } from '../../kubernetes/members/live-pod.ts';
 import type { Claim, Pod, Service, StatefulSet } from '../../repair/objects.ts';
 import type { RepairKubernetes, Runtime } from '../../repair/ports.ts';
 import type { PatchOperation } from '../plan/edits.ts';
+import type { StorageClasses } from '../plan/obstacles.ts';
 
 /** The arguments of `kubectl auth can-i`, such as `['delete', 'pods']`. */
 export type Permission = readonly string[];
@@ -22,8 +23,7 @@ export interface Kubernetes extends RepairKubernetes {
   readConfigMap(name: string): Promise<Readonly<Record<string, string>> | null>;
   /** Returns null if there is no such Service. */
   readService(name: string): Promise<Service | null>;
-  /** Returns the name of the class that a PVC without one gets, or null if there is none. */
-  findDefaultStorageClass(): Promise<string | null>;
+  listStorageClasses(): Promise<StorageClasses>;
   isAllowed(permission: Permission): Promise<boolean>;
   /** True if a call has failed because the API server denied it, so that repeating it would not help. */
   isDenial(error: unknown): boolean;

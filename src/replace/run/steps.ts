@@ -1,7 +1,7 @@
 /* Carries out one step, and says so. */
 import { REVISION_LABEL } from '../plan/edits.ts';
 import type { Deletion, Step } from '../plan/next-step.ts';
-import type { Observation } from '../plan/observation.ts';
+import { isVolumeTerminating, type Observation } from '../plan/observation.ts';
 import type { ReplaceRecord } from '../plan/record.ts';
 import type { Ports } from './ports.ts';
 
@@ -26,7 +26,11 @@ export async function perform(step: Action, record: ReplaceRecord, observation: 
       return ports.say(`Transferred the leadership to ${step.to.pod}`);
     case 'retain':
       await kubernetes.retainVolume(step.volume);
-      return ports.say(`Retained the PersistentVolume ${step.volume}`);
+      return ports.say(
+        isVolumeTerminating(observation, step.volume)
+          ? `Set the reclaim policy of ${step.volume} to Retain, so that its storage is not deleted with it`
+          : `Retained the PersistentVolume ${step.volume}`,
+      );
     case 'remove-member':
       await etcd.removeMember(step.via, step.id);
       ports.say(`Removed the member ${step.id}`);
