@@ -39,8 +39,8 @@ export interface Listener {
 }
 
 /** Accepts connections, reads what is sent, and never answers. */
-export async function startSilentListener(host = '127.0.0.1'): Promise<Listener> {
-  return listen(host, (socket) => socket.resume());
+export async function startSilentListener(host = '127.0.0.1', port?: number): Promise<Listener> {
+  return listen(host, (socket) => socket.resume(), port);
 }
 
 /** Accepts connections and resets them at once. */

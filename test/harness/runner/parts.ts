@@ -38,6 +38,7 @@ const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
 
 /** The e2e files whose outcome depends on the version of the API server. */
 const OLDEST = [
+  'ca-bundle-policy',
   'certificates',
   'crd',
   'deletion-policy',

@@ -45,6 +45,14 @@ const NIGHTLY_FILES = new Set(
     // They need most of a CPU, and the unit tests of test/webhook and test/serve cover flow control.
     'e2e/busy-deletions',
     'e2e/overload',
+    // They take minutes, and e2e/data-only/accidents covers the protection itself.
+    'e2e/data-only/full-protection',
+    'e2e/data-only/mistakes',
+    'e2e/data-only/operations',
+    'e2e/data-only/settings',
+    // They run the changelog's steps, which takes minutes.
+    'e2e/data-only-rollback',
+    'e2e/replaced-settings',
     // It takes a minute, and the integration tests of the chart and the manifests cover the selector.
     'e2e/linux-nodes',
     // It takes minutes, and runs no etcd-guard.
@@ -68,6 +76,7 @@ const NIGHTLY_FILES = new Set(
     'e2e/manual/own-guard',
     'e2e/manual/password',
     'e2e/manual/releases',
+    'e2e/manual/root-certificate',
   ].map((name) => `test/${name}.test.ts`),
 );
 

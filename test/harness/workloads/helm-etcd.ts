@@ -1,0 +1,238 @@
+import { execa } from 'execa';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
+import { z } from 'zod';
+import { etcdEnvironment } from '../etcd/etcd-cluster.ts';
+import { bindClaim, getClaimName } from '../kubernetes/claims.ts';
+import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
+import type { KubeObject } from '../kubernetes/kube-client.ts';
+import { startKubelet, type Kubelet, type RunningPod } from '../kubernetes/kubelet.ts';
+import { createCommandRunner, type PodProcessesOptions } from '../kubernetes/pod-processes.ts';
+import { CertificateAuthority } from '../network/certificates.ts';
+import { startAlias, startSilentListener, type Listener } from '../network/loopback.ts';
+import type { ManagedProcess } from '../processes/managed-process.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/reaper.ts';
+import { until } from '../processes/until.ts';
+import { findHelmBinary } from '../programs/helm.ts';
+import { requireBinary } from '../programs/require-binary.ts';
+import { buildChartObjects, listPodNames, ROOT_PASSWORD, type Barrier, type ChartValues } from './helm-etcd-chart.ts';
+
+const CLIENT_PORT = 2379;
+const SLOW = { timeoutMs: 180_000, intervalMs: 500 };
+const ENABLE_AUTHENTICATION = [`user add root:${ROOT_PASSWORD}`, 'user grant-role root root', 'auth enable'];
+
+const statefulSetSchema = z.object({
+  metadata: z.object({ generation: z.number() }),
+  spec: z.object({ replicas: z.number() }),
+  status: z.object({ observedGeneration: z.number(), updateRevision: z.string() }),
+});
+const podStatusSchema = z.object({ conditions: z.array(z.object({ type: z.string(), status: z.string() })) });
+
+export interface HelmEtcdOptions extends ChartValues, Pick<PodProcessesOptions, 'getAddress'> {
+  /** It must exist. */
+  readonly namespace: string;
+  /** The name of the release and of its objects. By default, `etcd`. */
+  readonly name?: string;
+  readonly barrier: Barrier;
+}
+
+/**
+ * An etcd cluster that Helm has installed, with a node of its own. A pod is Ready while its etcd runs, and each PVC is
+ * a directory that outlives the pods. Needs the StatefulSet controller.
+ */
+export class HelmEtcd {
+  readonly name: string;
+  readonly namespace: string;
+  readonly nodeName: string;
+  readonly barrier: Barrier;
+  /** The pods that it was installed with, and their PVCs. */
+  readonly pods: readonly string[];
+  readonly claims: readonly string[];
+  readonly #api: KubeApiserver;
+  readonly #options: HelmEtcdOptions;
+  readonly #directory: TemporaryDirectory;
+  readonly #processes = new Map<string, ManagedProcess>();
+  readonly #firewall: Listener[] = [];
+  #secret: Readonly<Record<string, string>> = { password: ROOT_PASSWORD };
+  #values: ChartValues;
+  #kubelet: Kubelet | undefined;
+
+  private constructor(api: KubeApiserver, options: HelmEtcdOptions, directory: TemporaryDirectory) {
+    this.name = options.name ?? 'etcd';
+    this.namespace = options.namespace;
+    this.nodeName = `${this.namespace}-${this.name}`;
+    this.barrier = options.barrier;
+    this.pods = listPodNames(this.name, options.replicas);
+    this.claims = this.pods.map(getClaimName);
+    this.#api = api;
+    this.#options = options;
+    this.#values = options;
+    this.#directory = directory;
+  }
+
+  /** Installs the chart, and waits until etcd is Ready and has stored the key that `hasData` reads. */
+  static async start(api: KubeApiserver, options: HelmEtcdOptions): Promise<HelmEtcd> {
+    const etcd = new HelmEtcd(api, options, await createTemporaryDirectory('helm-etcd'));
+    if (etcd.barrier === 'client certificates') await etcd.#issueCertificate();
+    if (etcd.barrier === 'a blocked port') await etcd.#blockPort();
+    etcd.#kubelet = await startKubelet({ api, nodeName: etcd.nodeName, run: (pod) => etcd.#run(pod) });
+    await etcd.install();
+    for (const command of etcd.barrier === 'a password' ? ENABLE_AUTHENTICATION : []) await etcd.#etcdctl(command);
+    await until('etcd takes a write', () => etcd.#etcdctl(`put owner ${etcd.nodeName}`));
+    return etcd;
+  }
+
+  /** Installs or upgrades the release with these changes to its last values, and waits for the rollout. */
+  async install(changes: Partial<ChartValues> = {}): Promise<void> {
+    this.#values = { ...this.#values, ...changes };
+    const { name, nodeName, barrier } = this;
+    const objects = buildChartObjects({ name, nodeName, barrier, secret: this.#secret }, this.#values);
+    const chart = this.#getPath('chart');
+    await mkdir(join(chart, 'templates'), { recursive: true });
+    await writeFile(join(chart, 'Chart.yaml'), stringify({ apiVersion: 'v2', name: 'etcd', version: '1.0.0' }));
+    await writeFile(join(chart, 'templates/all.yaml'), objects.map((object) => stringify(object)).join('---\n'));
+    await this.#helm('upgrade', '--install', name, chart);
+    await this.awaitRollout();
+  }
+
+  /** Runs `helm uninstall`, and by default waits until the pods are gone. */
+  async uninstall({ wait = true } = {}): Promise<void> {
+    await this.#helm('uninstall', this.name);
+    if (wait) await this.awaitPodsGone();
+  }
+
+  async awaitPodsGone(): Promise<void> {
+    await until(`the pods of ${this.nodeName} are gone`, async () => (await this.#listPods()).length === 0, SLOW);
+  }
+
+  /** Waits until the StatefulSet has exactly its pods, all up to date and Ready. */
+  async awaitRollout(): Promise<void> {
+    const isRolledOut = async () => {
+      const { metadata, spec, status } = statefulSetSchema.parse(await this.#api.admin.get(this.#statefulSetPath));
+      const pods = await this.#listPods();
+      const isDone = (pod: KubeObject) =>
+        pod.metadata.labels?.['controller-revision-hash'] === status.updateRevision && isReady(pod);
+      return status.observedGeneration === metadata.generation && pods.length === spec.replicas && pods.every(isDone);
+    };
+    await until(`${this.nodeName} is rolled out`, isRolledOut, SLOW);
+  }
+
+  /** Scales the StatefulSet without changing etcd's member list, and waits for the pods. */
+  async scale(replicas: number): Promise<void> {
+    await this.#api.admin.patch(`${this.#statefulSetPath}/scale`, { spec: { replicas } });
+    await this.awaitRollout();
+  }
+
+  /** True if the pod's member has the key that was stored after the installation. */
+  async hasData(pod = `${this.name}-0`): Promise<boolean> {
+    return (await until(`${pod} is read`, () => this.#etcdctl('get owner --print-value-only', pod))) === this.nodeName;
+  }
+
+  async removeMember(pod: string): Promise<void> {
+    // etcd rejects a change of its members until they have been connected for five seconds.
+    await until(`${pod} is removed from etcd`, async () => {
+      const line = (await this.#etcdctl('member list')).split('\n').find((one) => one.includes(` ${pod}, `));
+      return line === undefined || this.#etcdctl(`member remove ${line.split(',')[0]}`);
+    });
+  }
+
+  /** Adds the pod's member to etcd, and deletes the pod, so that a new one joins. Needs the state `existing`. */
+  async rejoin(pod: string): Promise<void> {
+    const command = `member add ${pod} --peer-urls=http://${this.getHost(pod)}:2380`;
+    await until(`${pod} is added to etcd`, () => this.#etcdctl(command));
+    await this.#api.admin.delete(`/api/v1/namespaces/${this.namespace}/pods/${pod}`);
+    await this.awaitRollout();
+  }
+
+  /** Lets connections through that the barrier `a blocked port` has dropped. */
+  async openPort(): Promise<void> {
+    await this.#removeFirewall();
+    for (const pod of this.pods) {
+      this.#firewall.push(await startAlias(this.#getPodIp(pod), `${this.getHost(pod)}:${CLIENT_PORT}`));
+    }
+  }
+
+  /** Returns the pod's latest etcd. */
+  getProcess(pod: string): ManagedProcess {
+    const process = this.#processes.get(pod);
+    if (process === undefined) throw new Error(`${pod} has never run`);
+    return process;
+  }
+
+  /** Returns the address at which the pod's etcd listens. */
+  getHost(pod: string): string {
+    return this.#options.getAddress(this.namespace, pod);
+  }
+
+  async stop(): Promise<void> {
+    await this.#kubelet?.stop();
+    await this.#removeFirewall();
+    await this.#directory.remove();
+  }
+
+  get #statefulSetPath(): string {
+    return `/apis/apps/v1/namespaces/${this.namespace}/statefulsets/${this.name}`;
+  }
+
+  #getPath(name: string): string {
+    return join(this.#directory.path, name);
+  }
+
+  /** Behind a blocked port, the pod reports another address than etcd's, so only the peers and etcdctl reach etcd. */
+  #getPodIp(pod: string): string {
+    return this.getHost(this.barrier === 'a blocked port' ? `firewall of ${pod}` : pod);
+  }
+
+  async #blockPort(): Promise<void> {
+    for (const pod of this.pods) this.#firewall.push(await startSilentListener(this.#getPodIp(pod), CLIENT_PORT));
+  }
+
+  async #removeFirewall(): Promise<void> {
+    for (const listener of this.#firewall.splice(0)) await listener.close();
+  }
+
+  async #issueCertificate(): Promise<void> {
+    const authority = await CertificateAuthority.create();
+    const names = this.pods.flatMap((pod) => [`${pod}.${this.name}`, this.getHost(pod)]);
+    const { cert, key } = await authority.issue({ commonName: 'etcd', names });
+    this.#secret = { 'ca.crt': authority.cert, 'tls.crt': cert, 'tls.key': key };
+    for (const [file, text] of Object.entries(this.#secret)) await writeFile(this.#getPath(file), text);
+  }
+
+  async #run(pod: KubeObject): Promise<RunningPod> {
+    const { name } = pod.metadata;
+    const claim = `/api/v1/namespaces/${this.namespace}/persistentvolumeclaims/${getClaimName(name)}`;
+    await bindClaim(this.#api, await this.#api.admin.get(claim));
+    const { getAddress } = this.#options;
+    const running = await createCommandRunner(this.#api, { getAddress, claimsDirectory: this.#getPath('claims') })(pod);
+    this.#processes.set(name, running.process);
+    return { ...running, podIP: this.#getPodIp(name) };
+  }
+
+  #listPods(): Promise<readonly KubeObject[]> {
+    const selector = `app.kubernetes.io/instance=${this.name}`;
+    return this.#api.admin.list(`/api/v1/namespaces/${this.namespace}/pods?labelSelector=${selector}`);
+  }
+
+  async #helm(...args: readonly string[]): Promise<void> {
+    await execa(await findHelmBinary(), [...args, '-n', this.namespace, `--kubeconfig=${this.#api.kubeconfig}`]);
+  }
+
+  async #etcdctl(command: string, pod = `${this.name}-0`): Promise<string> {
+    const hasTls = this.barrier === 'client certificates';
+    const args = [
+      `--endpoints=${hasTls ? 'https' : 'http'}://${this.getHost(pod)}:${CLIENT_PORT}`,
+      ...(hasTls ? ['--cacert=ca.crt', '--cert=tls.crt', '--key=tls.key'] : []),
+      ...(this.barrier === 'a password' ? [`--user=root:${ROOT_PASSWORD}`] : []),
+      ...command.split(' '),
+    ];
+    const options = { cwd: this.#directory.path, extendEnv: false, env: etcdEnvironment() };
+    return (await execa(requireBinary('etcdctl'), args, options)).stdout;
+  }
+}
+
+function isReady({ metadata, status }: KubeObject): boolean {
+  const ready = podStatusSchema.parse(status).conditions.find(({ type }) => type === 'Ready');
+  return metadata.deletionTimestamp === undefined && ready?.status === 'True';
+}
