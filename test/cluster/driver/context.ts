@@ -16,6 +16,14 @@ export function addToPath(name: string, script: string): void {
   writeFileSync(join(directory, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
 }
 
+const getPluginDirectory = (): string => join(getScope().directory, 'plugins');
+
+/** Makes a shell script the command `kubectl etcd-guard`. Call it in the scope that has pinned kubectl. */
+export function addKubectlPlugin(script: string): void {
+  mkdirSync(getPluginDirectory(), { recursive: true });
+  writeFileSync(join(getPluginDirectory(), 'kubectl-etcd_guard'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+}
+
 /** Returns the path that scripts/NAME.sh prints, after fetching the program if need be. */
 export function findProgram(name: 'helm' | 'kubectl'): Promise<string> {
   return run(`scripts/${name}.sh`, []);
@@ -49,7 +57,8 @@ async function pin(program: string, words: readonly string[]): Promise<void> {
   }
   // With the former PATH, since the program may itself run `kubectl`.
   const command = [program, ...omitChoiceOfContext(words)].map(quote).join(' ');
-  addToPath('kubectl', `PATH=${quote(process.env['PATH'] ?? '')} exec ${command} "$@"`);
+  const path = [getPluginDirectory(), process.env['PATH']].join(delimiter);
+  addToPath('kubectl', `PATH=${quote(path)} exec ${command} "$@"`);
 }
 
 /** The pinned kubeconfig replaces these flags. Others, such as `--as`, are not part of it. */
