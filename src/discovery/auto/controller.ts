@@ -85,11 +85,12 @@ export class AutoProtectController {
     const retryMs = this.#retryMs.get(namespace) ?? FIRST_RETRY_MS;
     this.#retryMs.set(namespace, Math.min(2 * retryMs, RESYNC_MS));
     try {
-      const findings = await reconcile(namespace, this.#context);
+      const { findings, lacksLabel, labelError } = await reconcile(namespace, this.#context);
       this.#recordFindings(namespace, findings);
       for (const { error } of findings) if (error !== undefined) this.#logFailure(error);
-      // The label may have been removed again since it was put back.
-      const labelDelayMs = this.#context.labelBackoff.getRemainingMs(namespace) || Infinity;
+      if (labelError !== undefined) this.#logFailure(labelError);
+      // The label was refused, or has been removed again since it was set.
+      const labelDelayMs = lacksLabel ? this.#context.labelBackoff.getRemainingMs(namespace) : Infinity;
       // Drop a namespace without etcds from the queue, unless it changed during this reconcile. Such a change has
       // already removed its entry from `#retryMs`, so `delete` returns false.
       const isDone = findings.length === 0 && labelDelayMs === Infinity;

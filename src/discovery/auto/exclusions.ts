@@ -2,7 +2,7 @@ import { isDataOnly } from '../../kubernetes/guards/data-only.ts';
 import type { AnyObject } from '../../objects/metadata.ts';
 import type { Pod } from '../../objects/pod.ts';
 import { PROTECT_LABEL, type ReconcileResult } from './findings.ts';
-import type { NamespaceState } from './namespace-state.ts';
+import { isTerminating, type NamespaceState } from './namespace-state.ts';
 
 /** These namespaces are never protected, so that Kubernetes and etcd-guard can always repair themselves. */
 const SYSTEM_NAMESPACES = new Set(['kube-system', 'etcd-guard']);
@@ -39,17 +39,18 @@ export function isOptedOut({ metadata }: AnyObject): boolean {
 }
 
 /**
- * Auto-protect labels a namespace before it creates a guard, unless the guard is data-only. So if another guard exists
- * without the label, it was removed.
+ * True if the namespace lacks the label, although a guard there needs the webhooks. Whoever wrote that guard wants
+ * protection, and tools remove labels that they don't know, so only the value `disabled` opts out.
  */
-export function isLabelRemoved({ name, namespace, autoGuards }: NamespaceState): boolean {
+export function isLabelMissing({ name, namespace, autoGuards, userGuards }: NamespaceState): boolean {
   const hasLabel = namespace.metadata.labels?.[PROTECT_LABEL] !== undefined;
-  return !hasLabel && autoGuards.some(({ object }) => !isDataOnly(object)) && !SYSTEM_NAMESPACES.has(name);
+  if (hasLabel || SYSTEM_NAMESPACES.has(name)) return false;
+  return [...autoGuards, ...userGuards].some(({ object }) => !isTerminating(object) && !isDataOnly(object));
 }
 
-/** Returns `LabelRemoved` if the namespace's label was removed, or has a value that no webhook selects. */
+/** Returns `LabelRemoved` if the namespace's label is missing, or has a value that no webhook selects. */
 export function findNamespaceLabelProblem(state: NamespaceState): ReconcileResult | null {
   const value = state.namespace.metadata.labels?.[PROTECT_LABEL];
-  if (value === undefined) return isLabelRemoved(state) ? { reason: 'LabelRemoved' } : null;
+  if (value === undefined) return isLabelMissing(state) ? { reason: 'LabelRemoved' } : null;
   return ['auto', 'enabled'].includes(value) ? null : { reason: 'LabelRemoved', why: value || '""' };
 }

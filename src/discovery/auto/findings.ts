@@ -42,7 +42,7 @@ export const UNPROTECTED_MESSAGES = {
   SystemNamespace: ({ namespace }) => `namespace ${namespace} is never protected. Run it in a namespace of its own.`,
   LabelRemoved: ({ namespace }, labelValue) =>
     labelValue === ''
-      ? `the label of its namespace was removed, and could not be put back yet. If a tool keeps removing it, add ${PROTECT_LABEL}: auto to the tool's manifest of the namespace. To opt out, set it to disabled. If a policy denies that, set it yourself: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto`
+      ? `the label of its namespace is missing, and could not be set yet. If a tool keeps removing it, add ${PROTECT_LABEL}: auto to the tool's manifest of the namespace. To opt out, set it to disabled. If a policy denies that, set it yourself: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto`
       : `its namespace has ${PROTECT_LABEL}=${labelValue}, which is not auto, enabled or disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto --overwrite`,
   TooManyGuards: (etcd) =>
     `its namespace has as many EtcdGuards as --auto-protect-limit allows. Raise the limit, or run: ${formatInitCommand(etcd)}`,
@@ -93,13 +93,8 @@ export function isUnprotected(reason: string): reason is keyof typeof UNPROTECTE
 }
 
 /** Builds the Event for a finding. Returns null if the finding gets none. */
-export function buildFindingEvent({
-  involvedObject,
-  reason,
-  why = '',
-  error,
-  keepsOnlyData,
-}: Finding): NewEvent | null {
+export function buildFindingEvent(finding: Finding): NewEvent | null {
+  const { involvedObject, reason, why = '', error } = finding;
   // `GuardRefused` has an `error` only if the API server's failure is transient. Such a failure is only logged.
   if (reason === 'GuardRefused' && error !== undefined) return null;
   const event = { involvedObjects: [involvedObject], reason, action: 'Discovered' } as const;
@@ -117,10 +112,13 @@ export function buildFindingEvent({
   }
   const explanation = isUnprotected(reason) ? UNPROTECTED_MESSAGES[reason]?.(involvedObject, why) : undefined;
   if (explanation === undefined) return null;
-  const summary = keepsOnlyData
+  return { ...event, type: 'Warning', message: `${describeGap(finding)}: ${explanation}` };
+}
+
+function describeGap({ involvedObject, keepsOnlyData }: Finding): string {
+  return keepsOnlyData
     ? `EtcdGuard ${involvedObject.name} keeps only the data of this etcd. The leader and the quorum are not protected`
     : 'This etcd is not protected';
-  return { ...event, type: 'Warning', message: `${summary}: ${explanation}` };
 }
 
 /** The reasons of the Events whose messages say that an etcd is protected. */
@@ -144,9 +142,9 @@ export function buildQuorumNotEnforcedEvent(involvedObject: ObjectReference): Ne
   };
 }
 
-/** Builds the Event for the etcds of a namespace that has got its label back. */
+/** Builds the Event for the etcds and user guards of a namespace whose missing label has been set. */
 export function buildLabelRestoredEvent(involvedObjects: readonly ObjectReference[], namespace: string): NewEvent {
-  const message = `The label ${PROTECT_LABEL} was removed from namespace ${namespace}, and has been put back. To opt out: kubectl label namespace ${namespace} ${PROTECT_LABEL}=disabled --overwrite`;
+  const message = `Namespace ${namespace} has an EtcdGuard, but its label ${PROTECT_LABEL} was removed or never set. Auto-protect has set it to auto. To opt out: kubectl label namespace ${namespace} ${PROTECT_LABEL}=disabled --overwrite`;
   return {
     involvedObjects,
     type: 'Warning',

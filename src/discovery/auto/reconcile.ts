@@ -12,7 +12,7 @@ import { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest } from '../connection-check.ts';
 import type { Backoff } from './backoff.ts';
 import { discover, type ChosenConnection, type DiscoverySources } from './discover.ts';
-import { EXCLUSIONS, findExclusion, findNamespaceLabelProblem, isLabelRemoved } from './exclusions.ts';
+import { EXCLUSIONS, findExclusion, findNamespaceLabelProblem, isLabelMissing } from './exclusions.ts';
 import {
   buildGuardRemovedEvent,
   buildLabelRestoredEvent,
@@ -21,7 +21,7 @@ import {
   type ReconcileResult,
 } from './findings.ts';
 import { chooseSelector, discoverChanges, reportsNoLeader, type ValidGuard } from './guard-changes.ts';
-import { GuardWriter, type WriterContext } from './guard-writer.ts';
+import { GuardWriter, toGuardReference, type WriterContext } from './guard-writer.ts';
 import { buildGuard, buildUserGuardPatch, buildUpdatePatch, type DiscoveredFields } from './guard-object.ts';
 import type { LabelBackoff } from './label-backoff.ts';
 import { listLeftoverGuards, reconcileLeftoverGuard } from './leftover-guards.ts';
@@ -63,25 +63,35 @@ export interface ReconcileContext extends WriterContext {
   readonly isAuditing?: boolean;
 }
 
-/**
- * Creates, updates and deletes the auto-made EtcdGuards of a namespace, and returns the state of each etcd. Rejects if
- * the reconcile should be retried.
- */
-export async function reconcile(namespace: string, context: ReconcileContext): Promise<readonly Finding[]> {
-  const state = await readNamespaceState(context.api, namespace);
-  if (state === null) return [];
-  return new Reconciliation(await restoreLabel(state, context), context).run();
+interface NamespaceResult {
+  /** The state of each etcd, except those that user guards protect. */
+  readonly findings: readonly Finding[];
+  /** True if the namespace still lacks the label that its guards need. */
+  readonly lacksLabel: boolean;
+  readonly labelError?: ApiError | undefined;
 }
 
-/** Puts a removed label back unless that was done a moment ago, and returns the state after that. */
-async function restoreLabel(state: NamespaceState, context: ReconcileContext) {
+/**
+ * Labels a namespace that has guards, and creates, updates and deletes its auto-made EtcdGuards. Rejects if the
+ * reconcile should be retried.
+ */
+export async function reconcile(namespace: string, context: ReconcileContext): Promise<NamespaceResult> {
+  const stored = await readNamespaceState(context.api, namespace);
+  if (stored === null) return { findings: [], lacksLabel: false };
+  const labelled = await restoreLabel(stored, context);
+  const [state, labelError] = labelled instanceof ApiError ? [stored, labelled] : [labelled];
+  return { findings: await new Reconciliation(state, context).run(), lacksLabel: isLabelMissing(state), labelError };
+}
+
+/** Sets a missing label unless that was tried a moment ago, and returns the state after that. */
+async function restoreLabel(state: NamespaceState, context: ReconcileContext): Promise<NamespaceState | ApiError> {
   const { labelBackoff, recordEvent } = context;
-  if (!isLabelRemoved(state) || labelBackoff.getRemainingMs(state.name) > 0) return state;
+  if (!isLabelMissing(state) || labelBackoff.getRemainingMs(state.name) > 0) return state;
   labelBackoff.recordWrite(state.name);
   const namespace = await orApiError(new GuardWriter(state.namespace, context).labelNamespace());
-  // If a policy refuses the label, each etcd is reported as `LabelRemoved`, and is tried again.
-  if (namespace instanceof ApiError) return state;
-  recordEvent(buildLabelRestoredEvent(listLiveEtcds(state).map(toReference), state.name));
+  if (namespace instanceof ApiError) return namespace;
+  const userGuards = state.userGuards.map(({ object }) => toGuardReference(object));
+  recordEvent(buildLabelRestoredEvent([...listLiveEtcds(state).map(toReference), ...userGuards], state.name));
   return { ...state, namespace };
 }
 

@@ -266,6 +266,7 @@ describe('a new etcd', () => {
     'gets no EtcdGuard, and an Event three times an hour, when it can’t be protected: %s',
     async (reason, options, beside) => {
       if (beside !== undefined) api.put(beside);
+      if (reason === 'NameTaken') api.put(namespaceObject('default'));
       install(options);
       await advanceSeconds(3_600);
       expect(listWrites()).toEqual([]);
@@ -1408,7 +1409,7 @@ describe('the size limit of a namespace', () => {
     putUserGuard(HEALTHY);
     install();
     await advanceSeconds(1);
-    expect([events, listReasons()]).toEqual([[], []]);
+    expect([listEventReasons(), listReasons()]).toEqual([['LabelRestored'], []]);
     expect(log).toContain('more than 16 MiB');
   });
 

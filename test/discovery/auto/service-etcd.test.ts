@@ -235,7 +235,10 @@ describe("an operator's etcd", () => {
     [
       'NameTaken',
       'its name is taken',
-      () => api.put(guardObject({ name: 'kv', spec: { selector: { matchLabels: { a: 'b' } } } })),
+      () => {
+        api.put(namespaceObject('default'));
+        api.put(guardObject({ name: 'kv', spec: { selector: { matchLabels: { a: 'b' } } } }));
+      },
     ],
     ['TooManyGuards', 'the limit is reached', () => start(0)],
   ])('gets no EtcdGuard and an Event %s three times an hour when %s', async (reason, _, change) => {
