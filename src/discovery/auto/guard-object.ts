@@ -22,9 +22,9 @@ export interface DiscoveredFields {
   /** The guard's `policy.handOff`: the callers for whom leadership is moved when they delete the leader's pod. */
   readonly handOff?: readonly string[];
   /** The revision of the etcd's pod settings (`FoundEtcd.revision`) when the connection was discovered. */
-  readonly revision?: string;
+  readonly revision?: string | undefined;
   /** The mark that `isDataOnly` reads. Like `revision`, it is stored only in the annotation. False removes it. */
-  readonly dataOnly?: boolean;
+  readonly dataOnly?: boolean | undefined;
 }
 
 /** The fields that follow from the etcd, and the one that follows from a flag of etcd-guard. */
@@ -107,9 +107,7 @@ export function buildUpdatePatch(
     ...lastWritten,
     ...Object.fromEntries(changes),
     ...protection.written,
-    ...(revision && { revision }),
-    ...(dataOnly === false && { dataOnly: undefined }),
-    ...(etcd?.owner && { owner: etcd.owner.uid }),
+    ...buildNotes({ revision, dataOnly }, etcd),
   };
   const patches = changes.map(([key, value]) => [key, buildMergePatch(live[key], value)]);
   const spec = buildSpec(Object.fromEntries(patches));
@@ -125,6 +123,15 @@ export function buildUpdatePatch(
       ...(isAdopted && { suspend: null }),
       policy: { ...spec.policy, ...policyChanges },
     },
+  };
+}
+
+/** Returns the changes to those entries of the annotation that mirror no field of the spec. */
+function buildNotes({ revision, dataOnly }: DiscoveredFields, etcd: FoundEtcd | null) {
+  return {
+    ...(revision && { revision }),
+    ...(dataOnly === false && { dataOnly: undefined }),
+    ...(etcd?.owner && { owner: etcd.owner.uid }),
   };
 }
 

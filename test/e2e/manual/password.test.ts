@@ -49,9 +49,9 @@ afterAll(async () => {
 const readStatus = () => checkout.paste(readBlock('docs/reference/etcdguard.md:check-password'));
 
 describe('"Add a password" of docs/reference/etcdguard.md, in sequence', { timeout: MINUTES_MS }, () => {
-  test('the default installation skips the etcd cluster', async () => {
+  test('the default installation keeps only the data', async () => {
     await checkout.paste(readBlock('docs/install/installation.md:install', VALUES));
-    await expect.poll(readStatus, POLL).toMatch(/^default\/etcd +StatefulSet +NeedsSecrets$/m);
+    await expect.poll(readStatus, POLL).toMatch(/^default\/etcd: .* keeps only the data, /m);
   });
 
   test('the chart value protects the leader and the PVCs', async () => {
