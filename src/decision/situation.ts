@@ -85,6 +85,8 @@ export interface StatefulSetState extends OrdinalRange {
   readonly owner?: { readonly kind: string; readonly name: string };
   /** The pods that were made from an earlier template. */
   readonly outdatedPods?: readonly string[];
+  /** The pods whose spec shows that their data is deleted with them, unless nothing has ever run in them. */
+  readonly podsLosingData?: readonly string[];
   /** When a deleted pod comes back with the current template. Absent if it may not. */
   readonly templateUpdate?: TemplateUpdate | undefined;
 }
@@ -149,6 +151,8 @@ export interface TargetForRules {
   readonly shutDown?: true;
   /** Set with `shutDown` if the StatefulSet only recreates its pods, so that etcd is meant to go on with its data. */
   readonly recreated?: true;
+  /** Set with `shutDown` if the StatefulSet is only scaled to 0, which suggests that etcd is to come back with its data. */
+  readonly scaledToZero?: OrdinalRange;
   /** Set if the pod's controller is a custom resource. */
   readonly customOwner?: CustomResourceOwner;
   readonly breakGlass: BreakGlass | null;

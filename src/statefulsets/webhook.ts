@@ -23,7 +23,7 @@ import { formatRepairLink } from '../decision/messages/repair-page.ts';
 import { readExactDataRetention } from '../kubernetes/members/data-loss.ts';
 import type { LivePod } from '../kubernetes/members/live-pod.ts';
 import { buildEmptyCluster, type ClusterReader, type ClusterSnapshot } from '../kubernetes/guards/cluster-reader.ts';
-import { listProtectedClaims, toDeletionProtector } from '../kubernetes/guards/deletion-protection.ts';
+import { listReviewedClaims, toDeletionProtector } from '../kubernetes/guards/deletion-protection.ts';
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import { wrapApiError } from '../kubernetes/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../kubernetes/guards/protection.ts';
@@ -170,7 +170,7 @@ function findProtector(
   facts: StatefulSetFacts,
 ): DeletionProtector | undefined {
   const protector = guards.find((guard) =>
-    listProtectedClaims(guard).some(({ pod }) => isPodRemoved({ name: pod, labels: {} }, request, facts)),
+    listReviewedClaims(guard).some(({ pod }) => isPodRemoved({ name: pod, labels: {} }, request, facts)),
   );
   return protector && toDeletionProtector(protector);
 }

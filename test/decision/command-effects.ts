@@ -13,7 +13,7 @@ const READS = [
   /^kubectl (?:get|describe|logs|top|wait|auth can-i|port-forward|rollout status|config current-context)\b/,
   /^kubectl .*--dry-run=server/,
   /^etcdctl (?:alarm list|member list|endpoint )/,
-  /^etcd-guard (?:status|explain|wait|init)\b/,
+  /^(?:kubectl )?etcd-guard (?:status|explain|wait|init)\b/,
   /^busybox (?:find|cat|sha256sum) /,
   /^node -e "http\.get\(/,
   /^helm (?:history|status|get)\b/,
@@ -47,6 +47,8 @@ const CONTAINED = [
   /^kubectl create --raw \S+\/eviction /,
   /^kubectl (?:patch|delete|annotate) etcdguard /,
   /^kubectl (?:patch|label|set env|rollout restart) statefulset\b/,
+  // It can only scale up.
+  /^kubectl scale statefulset \S+ --current-replicas=0 /,
   /^kubectl patch (?:pvc|namespace) .*"ownerReferences":null/,
   /^kubectl create rolebinding etcd-guard-edit /,
   /^kubectl apply -f - <<EOF$/,

@@ -216,6 +216,10 @@ function buildTarget(words: Words, name: string): Situation['target'] {
     hasEtcdLabel: words.has('looksLikeEtcd'),
     ...(words.has('owned') && { customOwner: CUSTOM_OWNER }),
     ...(words.has('setGoes') && { shutDown: true as const }),
+    ...(words.has('atZero') && {
+      shutDown: true as const,
+      scaledToZero: { name: 'etcd', firstOrdinal: 0, replicas: 0 },
+    }),
     ...(words.has('recreated') && { shutDown: true as const, recreated: true as const }),
     ...(words.has('noSign') && { noSignOfEtcd: true as const }),
   };

@@ -80,7 +80,10 @@ function decideWithoutAnswers(s: Situation, guard: Guard): Core {
   return judgeNonMember(s, guard, null) ?? judgeUnverifiable(s, guard, null, null);
 }
 
-function isShutDown({ target, request }: Situation): boolean {
+function isShutDown({ target, request, guards }: Situation): boolean {
+  if (target.scaledToZero && target.data.kind === 'lost') {
+    return !target.data.viaClaimDeletion && !guards.some(({ policy }) => policy.quorum === 'Enforce');
+  }
   if (!target.recreated) return target.shutDown === true;
   return !request.restart && !['lost', 'unknown'].includes(target.data.kind);
 }

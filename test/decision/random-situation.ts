@@ -197,7 +197,7 @@ function sceneSketches(voters: fc.Arbitrary<number>): fc.Arbitrary<SceneSketch> 
     neverSawQuorum: oneIn(4),
     hadOneVoter: fc.boolean(),
     shutDown: oneIn(12),
-    recreated: fc.boolean(),
+    shutdown: fc.constantFrom('deleted', 'scaledToZero', 'recreated'),
     onLostNode: oneIn(6),
     operatorCheck: operatorChecks,
     facts: targetSketch,
@@ -305,7 +305,7 @@ interface SceneSketch {
   readonly neverSawQuorum: boolean;
   readonly hadOneVoter: boolean;
   readonly shutDown: boolean;
-  readonly recreated: boolean;
+  readonly shutdown: 'deleted' | 'scaledToZero' | 'recreated';
   readonly onLostNode: boolean;
   readonly operatorCheck: OperatorCheck | null;
   readonly facts: Omit<Situation['target'], 'namespace' | 'name' | 'uid' | 'noSignOfEtcd'> & {
@@ -345,7 +345,8 @@ function buildScene(sketch: SceneSketch): Scene {
         ...(sketch.onLostNode && { onLostNode: true as const }),
         ...(sketch.shutDown && {
           shutDown: true as const,
-          ...(sketch.recreated && { recreated: true as const }),
+          ...(sketch.shutdown === 'recreated' && { recreated: true as const }),
+          ...(sketch.shutdown === 'scaledToZero' && { scaledToZero: { name: 'etcd', firstOrdinal: 0, replicas: 0 } }),
         }),
         ...(sketch.operatorCheck !== null && { customOwner: OWNER }),
         ...(!hasSign && { noSignOfEtcd: true as const }),

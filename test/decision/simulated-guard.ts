@@ -343,7 +343,10 @@ export class SimulatedGuard {
       usesOnlyEmptyDirs: this.#shared.surroundings.onEmptyDirs === true,
       hasEtcdLabel: true,
       ...(this.#shared.onLostNodes.has(target.uid) && { onLostNode: true }),
-      ...(this.#shared.nowMs < this.#shared.atZeroUntilMs && { shutDown: true }),
+      ...(this.#shared.nowMs < this.#shared.atZeroUntilMs && {
+        shutDown: true,
+        scaledToZero: { name: 'etcd', firstOrdinal: 0, replicas: 0 },
+      }),
       ...(this.#shared.surroundings.collector && { customOwner: OPERATOR.owner }),
     };
   }

@@ -75,6 +75,12 @@ test.each(['Allow', 'Deny'] as const)(
   600_000,
 );
 
+test('a scale-down to 0 that no review has stopped leaves a quorum of members on emptyDirs', () => {
+  const surroundings = { ...DEFAULT_SURROUNDINGS, shutdown: 'Allow', onEmptyDirs: true } as const;
+  expect(findViolation(FULL_DESIGN, RUNS / 5, surroundings)).toBeNull();
+  expect(findViolation({ ...FULL_DESIGN, data: false }, 50, surroundings)?.how).toContain('its data');
+}, 600_000);
+
 test.each([
   ['a sole voter that keeps its data', {}, true],
   ['no member on an emptyDir', { onEmptyDirs: true }, false],

@@ -284,8 +284,9 @@ class Simulation {
   #checkShutdown({ ask, reason }: Permit): void {
     const { nowMs, atZeroUntilMs } = this.#shared;
     if (['Suspended', 'KnownDown', 'ExemptCaller'].includes(reason)) this.#regardlessMs.set(ask.pod, nowMs);
-    if (reason !== 'Suspended' || atZeroUntilMs > ask.startedMs) return;
-    this.#fail(`${ask.pod} goes unchecked, though its etcd is to run`);
+    if (reason !== 'Suspended') return;
+    if (atZeroUntilMs <= ask.startedMs) this.#fail(`${ask.pod} goes unchecked, though its etcd is to run`);
+    if (this.#shared.surroundings.onEmptyDirs) this.#fail(`${ask.pod} goes unchecked, and its data with it`);
   }
 
   #checkData({ ask, askedAt }: Permit, hasStopped: boolean): void {

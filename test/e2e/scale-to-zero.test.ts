@@ -10,6 +10,7 @@ import { findHelmBinary } from '../harness/programs/helm.ts';
 import { headlessService, StatefulEtcd, statefulSet } from '../harness/workloads/stateful-etcd.ts';
 
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/db';
+const WEBHOOKS = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
 const POLL = { timeout: 60_000, interval: 500 };
 const SCALE_TO_ZERO = 'kubectl scale statefulset db --replicas=0';
 const LOSS_WARNING = 'Warning: All data of etcd cluster default/db is lost with its pods: it is on an emptyDir.';
@@ -108,5 +109,25 @@ test('an etcd cluster whose data is in an unknown place is scaled to 0', async (
     exitCode: 0,
     stderr: expect.stringContaining('is allowed (policy.shutdown: Allow): etcd stops.'),
   });
+  await expect.poll(listPodUids, POLL).toEqual([]);
+});
+
+test('a scale-down to 0 on emptyDirs that was not reviewed leaves a quorum, until the printed suspension', async () => {
+  expect(await paste('helm uninstall db')).toMatchObject({ exitCode: 0 });
+  await install(['--data-dir=/data/etcd']);
+  // As if the review had timed out.
+  const skipReview = { webhooks: [{ name: 'statefulsets.etcd-guard.io', $patch: 'delete' }] };
+  await cluster.api.admin.merge(WEBHOOKS, skipReview);
+  await expect.poll(() => paste(SCALE_TO_ZERO), POLL).toMatchObject({ exitCode: 0 });
+
+  const readDenials = async () => (await paste('kubectl get events --field-selector reason=FailedDelete')).stdout;
+  await expect.poll(readDenials, POLL).toContain('StatefulSet db is scaled to 0, but the data of db-');
+  await expect.poll(listPodUids, POLL).toHaveLength(2);
+  const [pod] = await db.listPods();
+  const { stderr } = await paste(`kubectl delete pod ${pod?.metadata.name}`);
+  expect(stderr).toContain('\n  kubectl scale statefulset db -n default --current-replicas=0 --replicas=3\n');
+
+  const [suspend = ''] = /kubectl patch etcdguard .*/.exec(stderr) ?? [];
+  expect(await paste(suspend)).toMatchObject({ exitCode: 0 });
   await expect.poll(listPodUids, POLL).toEqual([]);
 });

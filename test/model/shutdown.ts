@@ -3,7 +3,7 @@ import type { Model, Step } from './explore.ts';
 /**
  * `policy.shutdown: Allow` on three voters, while their StatefulSet is scaled to 0 and back at any moment. Each pod has
  * one review, which reads ledger and pods, reads the StatefulSet, and writes, as steps of their own. A review that
- * would deny may turn out to be for etcd's operator.
+ * would deny may turn out to be for etcd's operator. Nothing denies the scaling, because that review fails open.
  */
 
 /** Parts that can be left out, to see what each is there for. */
@@ -14,9 +14,11 @@ export interface Parts {
   readonly reserves: boolean;
   /** So is a pod that only etcd's operator may delete. */
   readonly reservesForOperator: boolean;
+  /** At 0 replicas, a pod whose data is lost with it gets the usual review. */
+  readonly checksData: boolean;
 }
 
-export const FULL_DESIGN: Parts = { readsLive: true, reserves: true, reservesForOperator: true };
+export const FULL_DESIGN: Parts = { readsLive: true, reserves: true, reservesForOperator: true, checksData: true };
 
 interface Pod {
   readonly stage: 'runs' | 'readsSet' | 'unchecked' | 'denied' | 'operator' | 'spared' | 'permitted' | 'gone';
@@ -30,6 +32,7 @@ interface Pod {
 }
 
 interface State {
+  readonly onEmptyDirs: boolean;
   readonly atZero: boolean;
   readonly watchedAtZero: boolean;
   readonly pods: readonly Pod[];
@@ -44,9 +47,9 @@ const RUNS: Pod = {
   wasAtZero: false,
 };
 
-export function shutdown(parts: Parts): Model<State> {
+export function shutdown(parts: Parts, onEmptyDirs: boolean): Model<State> {
   return {
-    start: { atZero: false, watchedAtZero: false, pods: [RUNS, RUNS, RUNS], wrong: null },
+    start: { onEmptyDirs, atZero: false, watchedAtZero: false, pods: [RUNS, RUNS, RUNS], wrong: null },
     listSteps: (state) => [
       scaleStep(state),
       { label: 'the watch catches up', next: { ...state, watchedAtZero: state.atZero } },
@@ -78,6 +81,7 @@ function advancePod(state: State, pod: Pod, at: number, parts: Parts): State {
     reserved && !pod.fresh
       ? to(RUNS)
       : { ...to({ ...RUNS, stage: 'permitted', reserved }, reserved ? written : state), wrong };
+  const isSecond = state.pods.some(({ stage }) => stage === 'permitted' || stage === 'gone');
   const moves: Readonly<Record<Pod['stage'], () => State>> = {
     runs() {
       const canBeSpared = state.pods.every((one) => !one.reserved && one.stage !== 'gone');
@@ -85,16 +89,16 @@ function advancePod(state: State, pod: Pod, at: number, parts: Parts): State {
     },
     readsSet() {
       const atZero = parts.readsLive ? state.atZero : state.watchedAtZero;
-      if (atZero) return to({ ...pod, stage: 'unchecked' });
+      if (atZero && !(state.onEmptyDirs && parts.checksData)) return to({ ...pod, stage: 'unchecked' });
       return to({ ...pod, stage: pod.canBeSpared ? 'spared' : 'denied' });
     },
     denied: () => to(RUNS),
     operator: () => permit(parts.reservesForOperator, null),
-    unchecked: () => permit(parts.reserves, pod.wasAtZero ? null : 'it goes unchecked, though its etcd is to run'),
-    spared() {
-      const isSecond = state.pods.some(({ stage }) => stage === 'permitted' || stage === 'gone');
-      return permit(true, isSecond ? 'it is spared, though another one goes' : null);
+    unchecked() {
+      if (!pod.wasAtZero) return permit(parts.reserves, 'it goes unchecked, though its etcd is to run');
+      return permit(parts.reserves, state.onEmptyDirs && isSecond ? 'a quorum loses its data' : null);
     },
+    spared: () => permit(true, isSecond ? 'it is spared, though another one goes' : null),
     permitted: () => to({ ...RUNS, stage: 'gone' }),
     gone: () => to(RUNS),
   };

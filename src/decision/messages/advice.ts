@@ -12,6 +12,7 @@ import { isSilentOnLostNode } from '../lost-node.ts';
 import { describeOperatorCheck } from '../operator.ts';
 import { formatBreakGlassCommand, describeInactiveBreakGlass } from '../rules/break-glass.ts';
 import { type TargetFacts, type PodFacts } from '../situation.ts';
+import { findDeletedOwnerAdvice } from './deletion-protection.ts';
 import { formatSuspendCommand } from './guard-command.ts';
 import { withLostNodeRepair } from './lost-node-repair.ts';
 import { describeLostNode } from './lost-node.ts';
@@ -24,6 +25,7 @@ import {
   formatClusterSummary,
   formatRetrySuffix,
 } from './format.ts';
+import { describeHeldShutdown } from './scaled-to-zero.ts';
 import { describeVolumesOfAnotherCluster } from './several-clusters.ts';
 import { buildLogAdvice } from './unhealthy-member.ts';
 import { ADD_MEMBER_LINK } from './repair-page.ts';
@@ -43,14 +45,21 @@ export interface PodDenial extends DenialParts {
  * Formats a denial message. If the pod has an invalid or expired break-glass annotation, the
  * message always explains the problem and shows the command that fixes it.
  */
-export function formatPodDenial(context: MessageContext, { offersOverride = false, ...parts }: PodDenial): string {
+export function formatPodDenial(context: MessageContext, denial: PodDenial): string {
+  const { offersOverride = false, ...parts }: PodDenial = describeHeldShutdown(context) ?? denial;
   const breakGlassProblem = describeInactiveBreakGlass(context.situation.target.breakGlass, context.situation.nowMs);
   const lostNode = describeLostNode(context);
   const override = offersOverride || breakGlassProblem !== null ? [buildOverrideAdvice(context)] : [];
   const steps = parts.next.map((step) => withRiskOfSuspending(step, context));
   const next = mayBeCausedByLostNode(context) ? withLostNodeRepair(steps, context.situation, context.view) : steps;
   return formatDenial({
-    why: [...parts.why, ...lostNode.why, breakGlassProblem ?? '', describeOperatorCheck(context.situation)],
+    why: [
+      ...parts.why,
+
+      ...lostNode.why,
+      breakGlassProblem ?? '',
+      describeOperatorCheck(context.situation),
+    ],
     next: [...lostNode.next, ...next, ...override],
     details: parts.details ?? formatClusterSummary(context),
   });
@@ -147,9 +156,13 @@ function describeShortageInCluster(context: MessageContext): VoterShortage {
   const hasLostVoters = voters < expectedVoters;
   if (voters <= 2 && !hasLostVoters) {
     const cause = `a cluster of ${voters === 1 ? 'one voter' : 'two voters'} can spare none`;
+    const cure = findDeletedOwnerAdvice(context.situation);
+    // With that policy, only the risk to the PVC stands in the way.
+    if (cure !== null && context.guard?.policy.quorum === 'Warn') return { cause, next: [cure] };
     return {
       cause,
       next: [
+        ...(cure === null ? [] : [cure]),
         findRemovedMemberAdvice(context) ??
           buildAddMembersAdvice('add members until there are three', context.situation.pods),
       ],

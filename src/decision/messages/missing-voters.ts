@@ -215,8 +215,9 @@ function describeUnhealthyMember(member: MemberView, context: MessageContext): M
   if (member.health === 'Unhealthy') {
     const cause = `${name} is not healthy (${describeHealthProblem(member)})`;
     const advice = buildUnhealthyAdvice(member, context);
-    if (advice !== null) return { cause, next: [advice] };
-    return { cause, next: [[`retry once ${name} is healthy again`]], hasGenericAdvice: true };
+    if (advice === null) return { cause, next: [[`retry once ${name} is healthy again`]], hasGenericAdvice: true };
+    const outdated = buildOutdatedPodAdvice(name, context);
+    return { cause, next: outdated === null ? [advice] : [advice, outdated] };
   }
   return describeMemberLosingData(member, context);
 }
@@ -236,13 +237,11 @@ function describeMemberLosingData(member: MemberView, context: MessageContext): 
   return { cause, next: [(claimsOfDeletedOwner && findDeletedOwnerAdvice(situation)) ?? advice] };
 }
 
-/** A rollout begins at the highest ordinal, so it never reaches a stopped pod that its new template would mend. */
+/** A rollout begins at the highest ordinal, so it never reaches a pod that its new template would fix. */
 function describeUnheardMember(member: MemberView, context: MessageContext): MissingVoter {
   const pod = getMemberName(member);
   const voter = describeDownMember(member, context) ?? describeSilentMember(member, context);
-  const answer = context.situation.answers?.get(pod);
-  const mayBeMended = answer?.kind === 'silent' && answer.isStopped === true && answer.cause.kind !== 'NodeCordoned';
-  const advice = mayBeMended ? buildOutdatedPodAdvice(pod, context) : null;
+  const advice = member.problem?.kind === 'NodeCordoned' ? null : buildOutdatedPodAdvice(pod, context);
   return advice === null ? voter : { cause: voter.cause, next: [advice, ...voter.next] };
 }
 

@@ -70,10 +70,12 @@ export function buildEndedLogAdvice(pod: string, container: string, namespace: s
   return [`see why ${pod} has ended`, `kubectl logs ${pod} -c ${container} -n ${namespace}`];
 }
 
-/** Advises deleting a stopped pod that has an outdated template. Returns null for any other pod. */
-export function buildOutdatedPodAdvice(pod: string, { guard }: MessageContext): Advice | null {
+/** Advises deleting a pod that has an outdated template. Returns null for any other pod, or if its data would be lost. */
+export function buildOutdatedPodAdvice(pod: string, { guard, situation }: MessageContext): Advice | null {
   const set = guard?.statefulSets?.find(({ outdatedPods }) => outdatedPods?.includes(pod));
   if (guard === null || set?.templateUpdate === undefined) return null;
+  const isClaimAtRisk = situation.pods.some(({ name, dataAtRisk }) => name === pod && dataAtRisk !== undefined);
+  if (isClaimAtRisk || set.podsLosingData?.includes(pod)) return null;
   const partition = `'{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}'`;
   const needsPartition = set.templateUpdate === 'NeedsPartition';
   const caveat = ` (this sets partition to 0: see ${formatRepairLink('update-the-chart-or-the-manifests')})`;

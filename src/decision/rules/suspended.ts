@@ -1,4 +1,5 @@
 import { formatClusterName, getTargetName } from '../messages/format.ts';
+import { acceptsDowntime } from '../rule-context.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 /** Allows the deletion of a pod if all its EtcdGuards set `spec.suspend`, which means that etcd is being shut down. */
@@ -16,12 +17,16 @@ export const statefulSetShutdown: Rule = {
   id: 'shut-down',
   reason: 'Suspended',
   description:
-    'its StatefulSet is deleted, scaled to 0, or recreates it and its data outlives it, or it is collected after the operator’s object that owned its EtcdGuard; and each EtcdGuard that selects the pod has `shutdown: Allow`',
-  applies: ({ situation: { guards, target, request } }) =>
+    'its StatefulSet is deleted, is scaled to 0 and its data is not known to be lost (or `quorum: Warn` accepts that), or recreates it and its data outlives it; or it is collected after the operator’s object that owned its EtcdGuard; and each EtcdGuard that selects the pod has `shutdown: Allow`',
+  applies: ({ situation, situation: { guards, target, request } }) =>
     target.shutDown === true &&
     // A restart is no part of the update, and keeps data that the pod's recreation would lose.
     (target.recreated !== true || (target.data.kind === 'retained' && request.restart !== true)) &&
-    guards.every(({ policy }) => policy.shutdown === 'Allow'),
+    guards.every(({ policy }) => policy.shutdown === 'Allow') &&
+    // The review of the StatefulSet denies such a loss, but it fails open.
+    (target.scaledToZero === undefined ||
+      target.data.kind !== 'lost' ||
+      guards.every((guard) => acceptsDowntime({ guard, situation }))),
   // The StatefulSet may be scaled up again before this pod is removed. Try to write a reservation, so that later
   // reviews count the pod as deleted.
   outcome: () => allow('Suspended', { reserve: 'ifPossible' }),

@@ -167,7 +167,7 @@ export class KubernetesSource implements GuardSource {
     // suppresses the warning about an unprotected etcd pod.
     if (namespaceIsTerminating) return { target: { ...resultWithoutPods.target, hasEtcdLabel: false }, clusters: [] };
     if (shutdown === null || guard === null) return result;
-    const facts = await readShutdownFacts(shutdown, { pod, spec: guard.spec }, api, remainingMs);
+    const facts = await readShutdownFacts(shutdown, { pod, spec: guard.spec, guard: object }, api, remainingMs);
     return { ...result, target: { ...result.target, ...facts } };
   }
 

@@ -1,6 +1,7 @@
 import type { DataRetention } from '../../decision/situation.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
-import { ApiError, isTransient, type ApiGetter, type KubernetesObject } from '../api/api.ts';
+import type { ApiGetter, KubernetesObject } from '../api/api.ts';
+import { noteFailures } from '../api/note-failures.ts';
 import { configMapsIn } from '../api/resources.ts';
 import { isKeptFromCollector } from '../guards/deletion-protection.ts';
 import type { LoadedGuard } from '../guards/resource-ledger.ts';
@@ -34,14 +35,11 @@ export async function readRecoveryData(
   { api, remainingMs }: Reads,
 ): Promise<RecoveryData> {
   const port = getMemberPort(spec, written);
-  const failures: unknown[] = [];
+  const reads = noteFailures(api);
   const pod = await readStartOptions(written, port, (name) =>
-    api.get(configMapsIn(namespace), name, remainingMs()).catch((error: unknown) => {
-      failures.push(error);
-      throw error;
-    }),
+    reads.api.get(configMapsIn(namespace), name, remainingMs()),
   );
-  const isIncomplete = failures.some((error) => error instanceof ApiError && isTransient(error));
+  const isIncomplete = reads.hasTransientFailure();
   const isKept = (claim: KubernetesObject) => isKeptFromCollector(claim, object, spec);
   const data = await readExactDataRetention({ pod, spec }, api, remainingMs, isKept);
   // A ConfigMap that we failed to read may show that the data is on no PVC.

@@ -1,9 +1,12 @@
 import type { TemplateUpdate } from '../../decision/member-setup.ts';
 import type { StatefulSetState } from '../../decision/situation.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
+import { hasNothingEverRun } from '../../pods/never-started.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { ApiGetter } from '../api/api.ts';
 import { isStatefulSet, statefulSetsIn } from '../api/resources.ts';
+import { getDataRetention } from './data-retention.ts';
+import type { LivePod } from './live-pod.ts';
 import { areDependentsCollected, getLifecycle } from './stateful-set-lifecycle.ts';
 
 /** The timeout for reading a StatefulSet. It is short because no verdict depends on the result. */
@@ -15,7 +18,7 @@ const READ_TIMEOUT_MS = 1_000;
  * rejects.
  */
 export async function readStatefulSetStates(
-  pods: readonly PodSnapshot[],
+  pods: readonly LivePod[],
   api: ApiGetter,
   timeoutMs: number,
 ): Promise<readonly StatefulSetState[]> {
@@ -31,7 +34,7 @@ export async function readStatefulSetStates(
   return (await Promise.all(states)).flat();
 }
 
-function toState(name: string, set: StatefulSet | null, pods: readonly PodSnapshot[]): StatefulSetState {
+function toState(name: string, set: StatefulSet | null, pods: readonly LivePod[]): StatefulSetState {
   // A StatefulSet that is gone, or being deleted with its pods, counts as scaled to 0.
   if (set === null || areDependentsCollected(getLifecycle(set))) return { name, firstOrdinal: 0, replicas: 0 };
   const revision = getUpdateRevision(set);
@@ -44,8 +47,13 @@ function toState(name: string, set: StatefulSet | null, pods: readonly PodSnapsh
     ...(usesRecreate(set) && hasOutdatedPod && { isRecreating: true }),
     ...(set.spec?.podManagementPolicy === 'OrderedReady' && { isOrderedReady: true }),
     outdatedPods: pods.filter((pod) => hasEarlierTemplate(pod, set)).map((pod) => pod.name),
+    podsLosingData: pods.filter(losesData).map((pod) => pod.name),
     templateUpdate: getTemplateUpdate(set),
   };
+}
+
+function losesData(pod: LivePod): boolean {
+  return getDataRetention(pod, null).kind === 'lost' && !pod.neverScheduled && !hasNothingEverRun(pod.object ?? {});
 }
 
 function getOwner({ metadata }: StatefulSet): Pick<StatefulSetState, 'owner'> {

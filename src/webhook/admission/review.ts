@@ -212,13 +212,15 @@ class PodReview implements PodReviewKind {
     return true;
   }
 
-  /** True if etcd can spare no member, and a new template may mend another pod, or may have changed its protocol. */
-  needsStatefulSets({ answers, target }: Situation, view: ClusterView): boolean {
+  /** True if etcd can spare no member, and a new template may fix another pod, or may have changed its protocol. */
+  needsStatefulSets({ answers, target, request }: Situation, view: ClusterView): boolean {
     const others = [...(answers ?? [])].flatMap(([pod, answer]) => (pod === target.name ? [] : answer));
     const mayDependOnTemplate = others.some((answer) =>
       answer.kind === 'silent' ? answer.isStopped === true : suggestsOtherProtocol(findCause(answer)),
     );
-    return mayDependOnTemplate && countAllowedDisruptions(view) === 0;
+    // Any unhealthy member can hold up a rollout. A drain repeats its evictions, so those are spared the read.
+    const mayHoldRollout = request.operation === 'delete' && view.members.some(({ health }) => health !== 'Healthy');
+    return (mayDependOnTemplate || mayHoldRollout) && countAllowedDisruptions(view) === 0;
   }
 
   /** A denial after a leadership transfer stands, because it reports that transfer. */

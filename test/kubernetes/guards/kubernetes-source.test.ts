@@ -16,6 +16,7 @@ import {
   configFileSpec,
   guardObject,
   nodeObject,
+  ON_HOST_PATH,
   podObject,
   secretObject,
   statefulSetObject,
@@ -815,7 +816,7 @@ describe("after the operator's object is gone, the garbage collector", () => {
 });
 
 describe('with shutdown: Allow, the leader of a StatefulSet', () => {
-  const owned = { owner: 'etcd' };
+  const owned = { owner: 'etcd', spec: ON_HOST_PATH };
   const deletionTimestamp = '2026-03-04T05:06:07Z';
   beforeEach(() => void api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } })));
 
@@ -1167,7 +1168,7 @@ describe('the advice of a denial', () => {
       api.put(set);
       const labels = { app: 'etcd', 'controller-revision-hash': revision };
       const containerStatuses = [{ name: 'etcd', state: { waiting: { reason: 'ImagePullBackOff' } } }];
-      api.put(podObject('etcd-0', { owner: 'etcd', labels, status: { containerStatuses } }));
+      api.put(podObject('etcd-0', { owner: 'etcd', labels, status: { phase: 'Pending', containerStatuses } }));
       etcd.stop('etcd-0');
       const refusal = await getRefusal(deleteRequest('etcd-2'));
       expect(refusal).toMatch(/^deny QuorumAtRisk: .*ImagePullBackOff/);

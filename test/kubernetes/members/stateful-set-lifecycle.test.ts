@@ -30,7 +30,8 @@ describe.each([
   });
 
   test(`gives the pod the shutdown ${expected.shutdown}`, async () => {
-    expect(await readShutdown(pod, { caller: undefined, guard: object }, api, TIMEOUT_MS)).toBe(expected.shutdown);
+    const shutdown = await readShutdown(pod, { caller: undefined, guard: object }, api, TIMEOUT_MS);
+    expect(shutdown?.kind ?? null).toBe(expected.shutdown);
   });
 
   test(`lets a review rely on the PVC: ${expected.keepsData}`, async () => {
