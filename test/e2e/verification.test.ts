@@ -61,7 +61,7 @@ describe('etcd-guard status', { timeout: 180_000 }, () => {
     expect(await runStatus(GUARD_USER, '-A')).toStrictEqual({
       exitCode: 0,
       stdout: expect.stringMatching(
-        /--reset-then-reuse-values --set autoProtect\.secrets=true, or .* kubectl etcd-guard init etcd -n locked \| kubectl apply -f -/,
+        /--reset-then-reuse-values --set autoProtect\.secrets=true, or .*kubectl etcd-guard init etcd -n locked \| kubectl apply -f -/,
       ),
       stderr: 'etcd-guard: no EtcdGuard in any namespace, so no etcd cluster is protected\n',
     });

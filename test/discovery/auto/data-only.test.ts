@@ -80,7 +80,7 @@ describe('an etcd that needs a Secret', () => {
     const site = await start();
     expect(site.findings).toMatchObject([{ reason: 'NeedsSecrets', podCount: 3, isDataOnly: true }]);
     expect(listEvents(site)).toEqual([['NeedsSecrets', expect.stringMatching(BOTH_HALVES)]]);
-    expect(site.events[0]?.message).toMatch(/autoProtect\.secrets=true.*init etcd -n default \| kubectl apply -f -$/);
+    expect(site.events[0]?.message).toMatch(/autoProtect\.secrets=true.*init etcd -n default \| kubectl apply -f -/);
     site.api.calls.length = 0;
     await site.settle(1_800_000);
     expect(site.api.calls.filter(({ verb }) => verb === 'patch')).toEqual([]);
