@@ -12,7 +12,7 @@ import type { ComparedBurst } from './comparison.ts';
 import { createClusters, restartAndSettle } from './fleet.ts';
 
 /** The chart value with which a timeout lets a deletion pass. */
-export const FAIL_OPEN = 'autoProtect.failurePolicy=Ignore';
+export const FAIL_OPEN = 'failurePolicy=Ignore';
 
 /** The outcome of deleting all pods, or all PVCs, of every etcd cluster at once. */
 export interface DeletionBurst {

@@ -222,7 +222,7 @@ flowControl:
 
 hibernation:
   # Lets the pod garbage collector delete terminated pods without calling etcd-guard, for clusters that are shut down
-  # with all their nodes.
+  # with all their nodes. Only `failurePolicy: Fail` needs this.
   enabled: false
 
 hostNetwork:

@@ -239,7 +239,7 @@ describe('the webhook configuration', () => {
     });
     expect(namespaceSelector).toEqual({
       matchExpressions: [
-        { key: 'etcd-guard.io/protect', operator: 'In', values: Object.values(PROTECTED) },
+        { key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled', 'auto'] },
         { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: ['etcd-guard'] },
       ],
     });
@@ -262,17 +262,12 @@ describe('the webhook configuration', () => {
     });
   });
 
-  test('has the same webhooks for namespaces labelled auto, apart from their conditions', () => {
-    const [own = {}] = z
-      .object({ matchExpressions: z.array(webhook) })
-      .parse(shipped['namespaceSelector'])
-      .matchExpressions.slice(1);
-    const isAuto = { key: 'etcd-guard.io/protect', operator: 'In', values: ['auto'] };
-    expect(others.slice(0, 3)).toEqual(
-      [shipped, ofStatefulSets, ofClaims].map((one) => ({
+  test('has a second half for pods and one for PVCs, which fail open, and no other webhook', () => {
+    expect(others).toEqual(
+      [shipped, ofClaims].map((one) => ({
         ...one,
-        name: String(one['name']).replace('.', '.auto.'),
-        namespaceSelector: { matchExpressions: [isAuto, own] },
+        name: `other-${String(one['name'])}`,
+        failurePolicy: 'Ignore',
         matchConditions: expect.any(Array),
       })),
     );
@@ -328,18 +323,12 @@ function podWithDeadline(activeDeadlineSeconds: number) {
 }
 
 describe('the component restarts', () => {
-  const added = z.object({
-    op: z.literal('add'),
-    path: z.literal('/webhooks/-'),
-    value: z.looseObject({
-      clientConfig: z.object({ service: z.looseObject({ path: z.literal(PATHS.pods) }) }),
-      matchConditions: z.tuple([z.object({ expression: z.string() })]),
-    }),
-  });
-  const [addition, automatic] = z
-    .tuple([added, added])
-    .parse(readYaml('deploy/webhook/components/restarts/webhook.yaml'));
-  const [{ expression }] = addition.value.matchConditions;
+  const addition = z.object({ value: z.object({ expression: z.string() }) });
+  const [expression = ''] = z
+    .array(z.unknown())
+    .parse(readYaml('deploy/webhook/components/restarts/webhook.yaml'))
+    .flatMap((operation) => addition.safeParse(operation).data?.value.expression ?? []);
+
   test.each([
     ['labels', {}, buildPod('a'), buildPod('a'), false],
     ['another image', {}, buildPod('a'), buildPod('b'), true],
@@ -349,21 +338,7 @@ describe('the component restarts', () => {
     ['an earlier deadline', {}, podWithDeadline(60), podWithDeadline(5), true],
     ['an unchanged deadline', {}, podWithDeadline(60), podWithDeadline(60), false],
   ])('reviews an update with %s: %s', (_name, request, oldObject, object, asked) => {
-    expect(evaluate(expression, { request, oldObject, object })).toBe(asked);
-  });
-
-  test('has the same webhook for namespaces labelled auto, and it fails open', () => {
-    const { name, namespaceSelector, ...rest } = automatic.value;
-    expect(rest).toEqual({
-      ...addition.value,
-      name: undefined,
-      namespaceSelector: undefined,
-      failurePolicy: 'Ignore',
-    });
-    expect(name).toBe('restarts.auto.etcd-guard.io');
-    expect(JSON.stringify(namespaceSelector)).toBe(
-      JSON.stringify(addition.value['namespaceSelector']).replace('"enabled"', '"auto"'),
-    );
+    expect(evaluate(expression, { request: { operation: 'UPDATE', ...request }, oldObject, object })).toBe(asked);
   });
 });
 

@@ -5,7 +5,6 @@ import { parseAllDocuments } from 'yaml';
 import { z } from 'zod';
 import { ROLE_LABEL } from '../../src/status/role-labels.ts';
 import { CONTROLLERS } from '../../src/decision/callers.ts';
-import { PROTECTED } from '../harness/guard/admission-webhook.ts';
 
 const WEBHOOK = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
 const FLOOR = `${WEBHOOK}components/role-floor/`;
@@ -20,7 +19,12 @@ test('the role floor matches DELETEs of pods labelled leader in protected namesp
     spec: {
       failurePolicy: 'Fail',
       matchConstraints: {
-        namespaceSelector: { matchLabels: PROTECTED },
+        namespaceSelector: {
+          matchExpressions: [
+            { key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled', 'auto'] },
+            { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: ['etcd-guard'] },
+          ],
+        },
         objectSelector: { matchLabels: { [ROLE_LABEL]: 'leader' } },
         resourceRules: [{ operations: ['DELETE'], resources: ['pods'] }],
       },

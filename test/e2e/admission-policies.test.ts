@@ -192,11 +192,11 @@ describe('while etcd-guard is not running', () => {
     });
   });
 
-  test('the component hibernation lets the garbage collector delete ended pods, but no running ones', async () => {
+  test('with the failure policy Fail, the component hibernation lets the garbage collector delete ended pods, but no running ones', async () => {
     const hibernating = await renderTogether(
       await findCurrentKubectl(),
       ['webhook'],
-      ['webhook/components/hibernation'],
+      ['webhook/components/hibernation', 'webhook/components/failure-policy-fail'],
     );
     const collector = await api.createClient({ user: COLLECTOR });
     const canClear = (pod: string): Promise<boolean> =>

@@ -141,7 +141,7 @@ async function tryDeleteIn(namespace: string): Promise<string> {
   const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
   return admin.delete(path, { dryRun: ['All'] }).then(() => 'allowed', String);
 }
-const LEADS = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead/;
+const LEADS = /"pods\.etcd-guard\.io" denied the request: .*\blead/;
 
 describe('helm install without values', { timeout: 180_000 }, () => {
   test('protects an etcd that is installed afterwards, and reports those that need Secrets', async () => {
@@ -161,15 +161,15 @@ describe('helm install without values', { timeout: 180_000 }, () => {
     }
   });
 
-  test('blocks deleting etcd pods while etcd-guard is down, unless autoProtect.failurePolicy=Ignore', async () => {
+  test('blocks deleting etcd pods while etcd-guard is down, unless failurePolicy=Ignore', async () => {
     await cluster.stopReplica();
     expect(await tryDeleteIn('flags')).toContain('failed calling webhook');
-    await cluster.upgrade('autoProtect.failurePolicy=Ignore');
+    await cluster.upgrade('failurePolicy=Ignore');
     await expect.poll(() => tryDeleteIn('flags'), { timeout: PATIENT.timeoutMs }).toBe('allowed');
   });
 
   test('with autoProtect.secrets protects the rest, rewrites nothing, and leaks no Secret', async () => {
-    await cluster.install('autoProtect.secrets=true', 'autoProtect.failurePolicy=Fail');
+    await cluster.install('autoProtect.secrets=true', 'failurePolicy=Fail');
     for (const shape of WITH_SECRETS) await waitUntilInForce(shape);
     expect((await waitUntilInForce('flags')).metadata).toMatchObject({ generation: 1 });
     const objects = ['/api/v1/events', `${GUARDS}/etcdguards`].map((path) => admin.requestText('GET', path));
@@ -278,9 +278,9 @@ describe('helm install without values', { timeout: 180_000 }, () => {
     );
   });
 
-  test('with autoProtect.failurePolicy=Fail refuses deletions while etcd-guard is down', async () => {
+  test('with failurePolicy=Fail refuses deletions while etcd-guard is down', async () => {
     await cluster.stopReplica();
-    expect(await tryDeleteIn('flags')).toContain('failed calling webhook "pods.auto.etcd-guard.io"');
+    expect(await tryDeleteIn('flags')).toContain('failed calling webhook "pods.etcd-guard.io"');
   });
 
   testNightly(

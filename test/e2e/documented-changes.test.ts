@@ -56,7 +56,7 @@ const ADDED_PASSWORD: Settings = {
 /** Returns the settings that a switch to this mode changes. */
 function listModeChanges(mode: Mode): Settings {
   const isAudit = mode === 'audit';
-  const webhooks = ['pods', 'pods.auto', 'claims', 'claims.auto'];
+  const webhooks = ['pods', 'claims'];
   return {
     'args.--mode': isAudit ? 'audit' : null,
     ...Object.fromEntries(webhooks.map((name) => [`failurePolicy.${name}.etcd-guard.io`, isAudit ? 'Ignore' : 'Fail'])),
@@ -186,7 +186,7 @@ describe.each<StartingPoint>([
     [
       "applying init's manifests",
       INIT,
-      { label: 'enabled', 'spec.policy.shutdown': null, 'spec.members.port': expect.any(Number) },
+      { label: 'enabled', 'spec.policy.shutdown': 'Deny', 'spec.members.port': expect.any(Number) },
     ],
   ])('%s keeps all other settings', async (_title, commands, changes) => {
     await expectChanges(commands, changes);

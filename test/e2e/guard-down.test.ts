@@ -1,5 +1,4 @@
 import { execa } from 'execa';
-import { randomUUID } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
@@ -10,12 +9,13 @@ import { PROTECTED } from '../harness/guard/admission-webhook.ts';
 import { install } from '../harness/installations/guarded-cluster.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import { unpackEarlierTree } from '../harness/programs/earlier-program.ts';
-import { LATEST_RELEASE, LATEST_RELEASE_VALUES } from '../harness/programs/releases.ts';
+import { LATEST_RELEASE } from '../harness/programs/releases.ts';
 import { describeNightly } from '../harness/runner/once.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kubernetes/kube-client.ts';
+import { waitForWebhookChanges } from '../harness/kubernetes/webhook-changes.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
 import { MEMBERS, OTHERS, buildPod, type Shape } from '../pods/shapes.ts';
@@ -70,12 +70,6 @@ async function applyWebhooks(name: string, ...flags: readonly string[]): Promise
   await api.apply(findOnly(parseObjects(stdout), 'ValidatingWebhookConfiguration', name));
 }
 
-/** Returns the refusal of an eviction, or an empty string. */
-async function tryEviction(name: string): Promise<string> {
-  const body = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name, namespace: 'default' } };
-  return api.admin.requestText('POST', `${PODS}/${name}/eviction`, body).then(() => '', String);
-}
-
 describe("with the chart's defaults, while etcd-guard is down", () => {
   beforeAll(async () => {
     await applyWebhooks('etcd-guard');
@@ -100,57 +94,6 @@ describe("with the chart's defaults, while etcd-guard is down", () => {
     ['as many as a pod can have', Array.from({ length: 7 }, () => 'x'.repeat(200_000))],
   ])('a pod with long arguments can be deleted: %s', async (_name, args) => {
     expect(await canDelete({ containers: [{ name: 'web', image: 'web', args }] })).toBe(true);
-  });
-});
-
-/** The API server sees webhook configurations change in order, so all earlier changes apply once a new one does. */
-async function waitForWebhookChanges(): Promise<void> {
-  const name = `marker-${randomUUID()}`;
-  const labels = { marker: name };
-  await api.apply({
-    apiVersion: 'admissionregistration.k8s.io/v1',
-    kind: 'ValidatingWebhookConfiguration',
-    metadata: { name },
-    webhooks: [
-      {
-        name: 'marker.example.com',
-        clientConfig: { service: { namespace: 'default', name: 'none' } },
-        rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['configmaps'] }],
-        objectSelector: { matchLabels: labels },
-        admissionReviewVersions: ['v1'],
-        sideEffects: 'None',
-      },
-    ],
-  });
-  const createMarked = () =>
-    api.admin.create('/api/v1/namespaces/default/configmaps?dryRun=All', { metadata: { name, labels } });
-  await until('the marker is in force', async () =>
-    (await createMarked().then(() => '', String)).includes('marker.example.com'),
-  );
-  await api.admin.delete(`/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/${name}`);
-}
-
-describe('evictions while etcd-guard is down', () => {
-  afterAll(async () => {
-    await api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard');
-    await until('no webhook is in force', () => canDelete(MEMBER));
-  });
-
-  test('are refused by default, and left to the PDBs with webhook.evictionFailurePolicy=Ignore', async () => {
-    const free = await create(MEMBER);
-    const budgeted = await create({ ...MEMBER, labels: { app: 'kv' } });
-    // A PodDisruptionBudget does not protect Pending pods.
-    await api.admin.patch(`${PODS}/${budgeted}/status`, { status: { phase: 'Running' } });
-    const spec = { minAvailable: 1, selector: { matchLabels: { app: 'kv' } } };
-    await api.apply({ apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata: { name: 'kv' }, spec });
-    await applyWebhooks('etcd-guard');
-    await until('they wait', async () => (await tryEviction(free)).includes(DOWN));
-    expect(await tryEviction(budgeted)).toContain(DOWN);
-
-    await applyWebhooks('etcd-guard', '--set=webhook.evictionFailurePolicy=Ignore');
-    await until('they go on', async () => (await tryEviction(free)) === '');
-    expect(await tryEviction(budgeted)).toContain('disruption budget');
-    expect(await canGo(budgeted)).toBe(false);
   });
 });
 
@@ -224,7 +167,6 @@ describe('the off switch, while etcd-guard is down', () => {
       join(revision === null ? ROOT : await unpackDeploy(directory, revision), CHART),
       '--kube-version=1.34.3',
       ...parts.map((part) => `--set=${part}.enabled=true`),
-      ...(revision === null ? [] : [`--set=${LATEST_RELEASE_VALUES}`]),
     ]);
     await api.apply(...parseObjects(stdout).filter(({ apiVersion }) => apiVersion.startsWith('admission')));
     await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock=enabled');
@@ -247,6 +189,7 @@ describe('the off switch, while etcd-guard is down', () => {
       [
         'auto-protect-guards',
         'auto-protect-namespaces',
+        'ca-bundle',
         'deletion-protection-or-missing-crd',
         'deletion-protection',
       ].map((name) => `${name}.etcd-guard.io`),
@@ -262,7 +205,7 @@ async function readStatus(): Promise<string> {
 async function applyComponents(...components: readonly string[]): Promise<void> {
   const objects = await renderComponents(await findCurrentKubectl(), components);
   await api.apply(objects['ValidatingWebhookConfiguration/etcd-guard']);
-  await waitForWebhookChanges();
+  await waitForWebhookChanges(api);
 }
 
 describeNightly('a selected pod that does not look like etcd', () => {

@@ -15,7 +15,9 @@ import { findHelmBinary } from '../harness/programs/helm.ts';
 const [kubectl, helm] = await Promise.all([findCurrentKubectl(), findHelmBinary()]);
 
 /** They restrict etcd-guard's own service account, and so deny in both modes. */
-const EXCEPTIONS = ['auto-protect-guards.etcd-guard.io', 'auto-protect-namespaces.etcd-guard.io'];
+const EXCEPTIONS = ['auto-protect-guards', 'auto-protect-namespaces', 'ca-bundle'].map(
+  (name) => `${name}.etcd-guard.io`,
+);
 const WARNING = /^'?etcd-guard \(audit mode\) would deny this request \(\w+\): /;
 
 // A failurePolicy that is left out means Fail.
@@ -139,7 +141,7 @@ describe('the chart with mode=audit', () => {
   });
 
   test.each([
-    ['without', ['autoProtect.enabled=false', 'certificate.source=secret', 'webhook.failurePolicy=Ignore']],
+    ['without', ['autoProtect.enabled=false', 'certificate.source=secret', 'failurePolicy=Ignore']],
     ['with', []],
   ])('has notes that show the mode and claim no protection, %s auto-protect', async (_, settings) => {
     const notes = await renderNotes(`--set=${[...settings, 'mode=audit'].join()}`);

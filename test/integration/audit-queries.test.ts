@@ -13,10 +13,10 @@ import { requireBinary } from '../harness/programs/require-binary.ts';
 const webhookSchema = z.object({ name: z.string(), rules: z.array(z.object({ resources: z.array(z.string()) })) });
 type Webhook = z.infer<typeof webhookSchema>;
 
-/** Renders the README's installation with more values, and returns its webhooks. */
-async function renderWebhooks(values: readonly string[]): Promise<readonly Webhook[]> {
+/** Renders the README's installation, and returns its webhooks. */
+async function renderWebhooks(): Promise<readonly Webhook[]> {
   const [, args = ''] = /^helm install (.*)$/m.exec(readPage('README.md')) ?? [];
-  const template = ['template', ...args.split(' '), ...values, '--kube-version=1.34.0'];
+  const template = ['template', ...args.split(' '), '--kube-version=1.34.0'];
   const { stdout } = await execa(await findHelmBinary(), template, { cwd: ROOT });
   return parseObjects(stdout).flatMap((object) => z.array(webhookSchema).parse(object['webhooks'] ?? []));
 }
@@ -52,26 +52,20 @@ async function runQuery(events: readonly object[]): Promise<string> {
   return (await execa('bash', ['-o', 'pipefail', '-c', query], { cwd: directory.path })).stdout;
 }
 
-test.each([
-  ['the default installation', []],
-  ['the optional webhooks for pods', ['--set=restarts.enabled=true', '--set=webhook.evictionFailurePolicy=Ignore']],
-])(
-  'the audit query of docs/reference/observability.md finds all decisions about pods, PVCs and StatefulSets with %s',
-  async (_name, values) => {
-    const webhooks = await renderWebhooks(values);
-    const events = webhooks.flatMap(({ name }) => [
-      buildAuditEvent(name, 'deny', 'LeaderProtected'),
-      buildAuditEvent(name, 'allow', 'BreakGlass'),
-    ]);
-    const all = await runQuery([...events, { verb: 'get' }]);
+test('the audit query of docs/reference/observability.md finds all decisions about pods, PVCs and StatefulSets', async () => {
+  const webhooks = await renderWebhooks();
+  const events = webhooks.flatMap(({ name }) => [
+    buildAuditEvent(name, 'deny', 'LeaderProtected'),
+    buildAuditEvent(name, 'allow', 'BreakGlass'),
+  ]);
+  const all = await runQuery([...events, { verb: 'get' }]);
 
-    const names = webhooks.filter(reviewsEtcd).map(({ name }) => name);
-    expect(names).toContain('pods.auto.etcd-guard.io');
-    expect(all.split('\n')).toEqual(
-      names.flatMap((name) => [
-        `2030-01-31T12:00:00Z\t${name}\tdelete\tpods/shop/etcd-0\tdeny\tLeaderProtected`,
-        `2030-01-31T12:00:00Z\t${name}\tdelete\tpods/shop/etcd-0\tallow\tBreakGlass`,
-      ]),
-    );
-  },
-);
+  const names = webhooks.filter(reviewsEtcd).map(({ name }) => name);
+  expect(names).toContain('other-pods.etcd-guard.io');
+  expect(all.split('\n')).toEqual(
+    names.flatMap((name) => [
+      `2030-01-31T12:00:00Z\t${name}\tdelete\tpods/shop/etcd-0\tdeny\tLeaderProtected`,
+      `2030-01-31T12:00:00Z\t${name}\tdelete\tpods/shop/etcd-0\tallow\tBreakGlass`,
+    ]),
+  );
+});

@@ -56,6 +56,7 @@ describe('the chart', () => {
     ).toEqual({
       'auto-protect-guards.etcd-guard.io': ['Deny'],
       'auto-protect-namespaces.etcd-guard.io': ['Deny'],
+      'ca-bundle.etcd-guard.io': ['Deny'],
       'deletion-protection.etcd-guard.io': ['Deny'],
       'deletion-protection-or-missing-crd.etcd-guard.io': ['Deny'],
     });
@@ -78,19 +79,10 @@ describe('the chart', () => {
   });
 
   test.each([
-    [[], ['pods', 'claims', 'pods.auto', 'claims.auto', 'restarts']],
-    [['autoProtect.failurePolicy=Ignore'], ['pods', 'other-pods', 'restarts']],
-    [
-      ['autoProtect.failurePolicy=Fail'],
-      ['pods', 'claims', 'restarts', 'other-pods', 'other-claims'].flatMap((name) => [name, `${name}.auto`]),
-    ],
-    [['webhook.failurePolicy=Ignore'], ['pods.auto', 'claims.auto']],
-    [['webhook.failurePolicy=Ignore', 'autoProtect.failurePolicy=Ignore'], []],
-    [
-      ['webhook.failurePolicy=Ignore', 'autoProtect.failurePolicy=Fail'],
-      ['pods.auto', 'claims.auto', 'other-pods.auto', 'other-claims.auto', 'restarts.auto'],
-    ],
-    [['mode=audit', 'autoProtect.failurePolicy=Fail'], []],
+    [[], ['pods', 'claims']],
+    [['failurePolicy=Ignore'], []],
+    [['failurePolicy=Fail'], ['pods', 'claims', 'other-pods', 'other-claims']],
+    [['mode=audit', 'failurePolicy=Fail'], []],
   ])('with %j has the same webhooks, of which %j fail closed', async (set, expected) => {
     const values = { restarts: { enabled: true } };
     const [usual, chosen] = await Promise.all([render({ values }), render({ values, set })]);
@@ -203,48 +195,29 @@ describe("the chart's values", () => {
     expect(await render({ values: { priorityClassName: '' } })).not.toHaveProperty(['ResourceQuota/critical-pods']);
   });
 
-  test("set the webhook's failure policy, timeout and port", async () => {
-    const webhook = { failurePolicy: 'Ignore', timeoutSeconds: 7, port: 8443 };
-    const objects = await renderManifests({ values: { webhook } });
+  test("set the webhooks' timeout and port", async () => {
+    const objects = await renderManifests({ values: { webhook: { timeoutSeconds: 7, port: 8443 } } });
     expect(findOnly(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
-      { name: 'pods.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 7 },
+      { name: 'pods.etcd-guard.io', timeoutSeconds: 7 },
       // The StatefulSet webhook's timeout is at most 5 s, whatever the values say.
-      { name: 'statefulsets.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 5 },
-      { name: 'claims.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 7 },
-      { name: 'advice.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 2 },
-      { name: 'pods.auto.etcd-guard.io', failurePolicy: 'Fail', timeoutSeconds: 7 },
-      { name: 'statefulsets.auto.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 5 },
-      { name: 'claims.auto.etcd-guard.io', failurePolicy: 'Fail', timeoutSeconds: 7 },
-      ...Array.from({ length: 4 }, () => ({ failurePolicy: 'Ignore', timeoutSeconds: 7 })),
+      { name: 'statefulsets.etcd-guard.io', timeoutSeconds: 5 },
+      { name: 'claims.etcd-guard.io', timeoutSeconds: 7 },
+      { name: 'advice.etcd-guard.io', timeoutSeconds: 2 },
+      { name: 'other-pods.etcd-guard.io', timeoutSeconds: 7 },
+      { name: 'other-claims.etcd-guard.io', timeoutSeconds: 7 },
     ]);
     const { container } = workload(findOnly(objects, 'Deployment'));
     expect(container.args).toContain('--listen=:8443');
     expect(container.ports[0]).toEqual({ name: 'https', containerPort: 8443 });
   });
 
-  test('set which namespaces are protected', async () => {
-    const namespaceSelector = {
-      matchLabels: { 'etcd-guard.io/protect': null, tier: 'data' },
-      matchExpressions: [{ key: 'env', operator: 'NotIn', values: ['test'] }],
-    };
-    const objects = await renderManifests({ values: { namespaceSelector } });
-    const own = { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: ['etcd-guard'] };
-    const automatic = { key: 'etcd-guard.io/protect', operator: 'In', values: ['auto'] };
-    const protectedOnes = {
-      matchExpressions: [{ key: 'tier', operator: 'In', values: ['data'] }, ...namespaceSelector.matchExpressions, own],
-    };
-    expect(findOnly(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
-      { namespaceSelector: protectedOnes },
-      { namespaceSelector: protectedOnes },
-      { namespaceSelector: protectedOnes },
-      { name: 'advice.etcd-guard.io' },
-      // Auto-protect writes this label, even if the user selects namespaces by another one.
-      ...Array.from({ length: 5 }, () => ({
-        namespaceSelector: { matchExpressions: [automatic, own] },
-      })),
-      { namespaceSelector: protectedOnes },
-      { namespaceSelector: protectedOnes },
-    ]);
+  test.each([
+    ['webhook.failurePolicy=Ignore', 'failurePolicy'],
+    ['webhook.evictionFailurePolicy=Ignore', 'evictionFailurePolicy'],
+    ['autoProtect.failurePolicy=Ignore', 'failurePolicy'],
+    ['namespaceSelector.matchLabels.tier=data', 'namespaceSelector'],
+  ])('are rejected with %s, which would have no effect', async (value, name) => {
+    await expect(render({ set: [value] })).rejects.toThrow(`additional properties '${name}' not allowed`);
   });
 
   test("put the CA of a given certificate, or cert-manager's, into every webhook", async () => {

@@ -15,9 +15,6 @@ const webhookSchema = z.object({
   failurePolicy: z.enum(['Fail', 'Ignore']),
   rules: z.array(z.object({ operations: z.array(z.string()), resources: z.array(z.string()) })),
   matchConditions: z.array(z.object({ name: z.string() })).default([]),
-  namespaceSelector: z
-    .object({ matchExpressions: z.array(z.object({ key: z.string(), values: z.array(z.string()) })) })
-    .default({ matchExpressions: [] }),
 });
 
 /** Words for each rule and match condition. Null for those that the text around the table covers. */
@@ -27,10 +24,8 @@ const DESCRIPTIONS: Readonly<Record<string, string | null>> = {
   'UPDATE DELETE statefulsets, UPDATE statefulsets/scale': 'changing or deleting a StatefulSet',
   'CREATE UPDATE etcdguards exclusivelocks': 'writing an EtcdGuard or ExclusiveLock',
   'takes-pods': 'if that deletes pods',
-  'waits-for-guard': 'if it is recognized as etcd',
+  'waits-for-guard': "if it counts as etcd's",
   'need-not-wait-for-guard': 'otherwise',
-  'not-healing': 'unless Kubernetes is moving a pod that has a PVC',
-  healing: 'if Kubernetes is moving a pod that has a PVC',
   'looks-like-etcd': null,
   'not-terminating-already': null,
   'of-no-job': null,
@@ -42,13 +37,11 @@ function describeMatch(match: string): string | null {
   return description;
 }
 
-function formatRow({ name, rules, matchConditions, namespaceSelector, failurePolicy }: z.infer<typeof webhookSchema>) {
+function formatRow({ name, rules, matchConditions, failurePolicy }: z.infer<typeof webhookSchema>) {
   const requests = rules.map(({ operations, resources }) => [...operations, ...resources].join(' ')).join(', ');
   const matches = [requests, ...matchConditions.map((condition) => condition.name)];
-  const label = namespaceSelector.matchExpressions.find(({ key }) => key === 'etcd-guard.io/protect');
   const cells = [
     `\`${name.replace('.etcd-guard.io', '')}\``,
-    label?.values.map((value) => `\`${value}\``).join(', ') ?? 'all',
     matches.flatMap((match) => describeMatch(match) ?? []).join(', '),
     failurePolicy === 'Fail' ? '**denied**' : 'allowed',
   ];

@@ -10,7 +10,6 @@ import { guardSpec } from '../../../src/kubernetes/guards/guard-resource-schema.
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import { PROTECTED } from '../../harness/guard/admission-webhook.ts';
 import { DEPLOY, readKustomization, findOnly, readOwnObjects } from '../../deploy/manifests.ts';
 import { workload } from '../../deploy/pods.ts';
 
@@ -76,7 +75,7 @@ test('the webhook gets new pods that opt in, in protected namespaces, and never 
     ],
     namespaceSelector: {
       matchExpressions: [
-        { key: 'etcd-guard.io/protect', operator: 'In', values: Object.values(PROTECTED) },
+        { key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled', 'auto'] },
         { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: ['etcd-guard'] },
       ],
     },

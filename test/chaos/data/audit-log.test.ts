@@ -38,12 +38,12 @@ test('reads each PVC of a deleted collection', () => {
 });
 
 test.each([
-  ['allowed', { annotations: { 'claims.auto.etcd-guard.io/reason': 'NotAMember' } }],
+  ['allowed', { annotations: { 'claims.etcd-guard.io/reason': 'NotAMember' } }],
   [
     'failedOpen',
     {
       annotations: {
-        'failed-open.validating.webhook.admission.k8s.io/round_0_index_0': 'claims.auto.etcd-guard.io',
+        'failed-open.validating.webhook.admission.k8s.io/round_0_index_0': 'claims.etcd-guard.io',
       },
     },
   ],

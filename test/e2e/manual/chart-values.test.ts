@@ -85,29 +85,3 @@ test('another scraper replaces Prometheus in the NetworkPolicy, and the dashboar
   const dashboard = await read('configmaps -l grafana_dashboard', '.items[*].data.*');
   expect(JSON.parse(dashboard)).toHaveProperty('panels');
 });
-
-/** Stops etcd-guard for a moment, and returns which of three dry runs the API server allows meanwhile. */
-async function listAllowedDuringOutage(): Promise<readonly string[]> {
-  const requests = {
-    eviction: `echo '{"metadata":{"name":"etcd-0"}}' |
-      kubectl create --raw '/api/v1/namespaces/default/pods/etcd-0/eviction?dryRun=All' -f -`,
-    pod: 'kubectl delete pod etcd-0 --dry-run=server',
-    pvc: 'kubectl delete pvc data-etcd-0 --dry-run=server',
-  };
-  await checkout.paste('kubectl scale deployment etcd-guard -n etcd-guard --replicas=0');
-  await expect.poll(() => checkout.paste('kubectl get pods -n etcd-guard -o name'), POLL).toBe('');
-  const allowed: string[] = [];
-  for (const [name, command] of Object.entries(requests)) {
-    if ((await checkout.attempt(command)).exitCode === 0) allowed.push(name);
-  }
-  await checkout.paste('kubectl scale deployment etcd-guard -n etcd-guard --replicas=2');
-  return allowed;
-}
-
-test('while etcd-guard is down, each value that fails open allows what docs/operate/guard-down.md says', async () => {
-  await checkout.paste('kubectl label namespace default --overwrite etcd-guard.io/protect=enabled');
-  await setValues(readInlineCode('docs/operate/guard-down.md', 'webhook.evictionFailurePolicy'));
-  expect(await listAllowedDuringOutage()).toEqual(['eviction']);
-  await setValues(readInlineCode('docs/operate/guard-down.md', 'webhook.failurePolicy'));
-  expect(await listAllowedDuringOutage()).toEqual(['eviction', 'pod', 'pvc']);
-});

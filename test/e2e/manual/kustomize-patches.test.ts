@@ -89,35 +89,6 @@ test('with the component for the failure policy Fail, no PVC can be deleted duri
   expect(await checkout.show('kubectl delete pvc uploads --dry-run=server')).toContain('failed calling webhook');
 });
 
-test('with another namespaceSelector and the same change to isSelected, the webhook decides about PVCs', async () => {
-  await install(KUSTOMIZATION);
-  const path = '.spec.variables[*].name';
-  const index = (await read('validatingadmissionpolicy/deletion-protection.etcd-guard.io', path))
-    .split(' ')
-    .indexOf(readInlineCode('docs/install/kustomize.md', 'isSelected'));
-  const claims = (await read('validatingwebhookconfiguration/etcd-guard', '.webhooks[*].name'))
-    .split(' ')
-    .indexOf('claims.etcd-guard.io');
-  const tryDeletion = () => checkout.show('kubectl delete pvc data-etcd-0 --dry-run=server');
-  await expect.poll(() => checkout.show('kubectl delete etcdguard etcd --dry-run=server'), POLL).toContain('denied');
-  await checkout.paste('kubectl label namespace default --overwrite etcd-guard.io/protect=mine');
-  await expect.poll(tryDeletion, POLL).toContain('its namespace lacks the label');
-
-  const selector = { matchLabels: { 'etcd-guard.io/protect': 'mine' } };
-  const isSelected = "variables.labels[?'etcd-guard.io/protect'].orValue('') == 'mine'";
-  await install(
-    `${KUSTOMIZATION}patches:\n` +
-      formatPatch({ kind: 'ValidatingWebhookConfiguration' }, [
-        { op: 'replace', path: `/webhooks/${claims}/namespaceSelector`, value: selector },
-      ]) +
-      formatPatch({ kind: 'ValidatingAdmissionPolicy', name: 'deletion-protection.*' }, [
-        { op: 'replace', path: `/spec/variables/${index}/expression`, value: isSelected },
-      ]),
-  );
-  await expect.poll(tryDeletion, POLL).toContain('admission webhook "claims.etcd-guard.io" denied the request');
-  await checkout.paste('kubectl label namespace default etcd-guard.io/protect-');
-});
-
 test('without the permission to create Secrets, the empty Secret is filled, also after the CA is replaced', async () => {
   const labels = parse(readInlineCode('docs/operate/certificates.md', 'app.kubernetes.io/managed-by'));
   const metadata = { name: 'etcd-guard-tls', namespace: 'etcd-guard', labels };

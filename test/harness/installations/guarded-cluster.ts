@@ -42,9 +42,7 @@ const configurationSchema = z.looseObject({
   ),
 });
 
-const additionSchema = z.array(z.object({ value: z.record(z.string(), z.unknown()) }));
-const registered = z.looseObject({ clientConfig: z.unknown() });
-const registeredSchema = z.object({ webhooks: z.tuple([registered], registered) });
+const patchSchema = z.array(z.looseObject({ path: z.string() }));
 
 /** An entry of `status.disruptedPods`. */
 export type Entry = z.infer<typeof entrySchema>;
@@ -143,15 +141,14 @@ export class GuardedCluster {
     await this.api.apply(await readShippedWebhooks(file, this.#balancer.port, authorities));
   }
 
-  /** Adds the webhooks of a component to the guard's own configuration, with the address of the first one. */
+  /** Applies what a component changes in the first webhook, which is the only one that is registered here. */
   async extend(component: string): Promise<void> {
     const text = await readFile(`${MANIFESTS}components/${component}/webhook.yaml`, 'utf8');
-    const additions = additionSchema.parse(parse(text));
-    const path = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
-    const { webhooks } = registeredSchema.parse(await this.api.admin.get(path));
-    const [{ clientConfig }] = webhooks;
-    const added = additions.map(({ value }) => ({ ...value, clientConfig }));
-    await this.api.admin.patch(path, { webhooks: [...webhooks, ...added] });
+    const changes = patchSchema.parse(parse(text)).filter(({ path }) => path.startsWith('/webhooks/0/'));
+    const patch = [{ op: 'add', path: '/webhooks/0/matchConditions', value: [] }, ...changes];
+    const command = ['patch', 'validatingwebhookconfiguration/etcd-guard', '--type=json'];
+    const { exitCode, stderr } = await this.api.kubectl(...command, `--patch=${JSON.stringify(patch)}`);
+    if (exitCode !== 0) throw new Error(stderr);
   }
 
   /** Starts an etcd cluster, a node and a pod for each member, and its EtcdGuard. */
