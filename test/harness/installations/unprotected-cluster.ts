@@ -46,6 +46,10 @@ export class UnprotectedCluster {
     return new UnprotectedCluster(guard, etcd);
   }
 
+  get etcd(): EtcdCluster {
+    return this.#etcd.etcd;
+  }
+
   /** Waits until the old replicas are gone, and the leader has this protection. */
   async waitForProtection(expected: Protection): Promise<void> {
     const { api } = this.guard;
