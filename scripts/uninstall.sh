@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Removes etcd-guard from a cluster. The webhook configurations and admission policies are deleted first, so no request
 # is denied any more even if a later step fails. You can run the script again, and on a partial installation.
-# The script does not delete etcd's pods or their data. At the end it checks that etcd-guard's objects are gone, and
-# counts the pods that still have injected content.
+# The script deletes the namespace etcd-guard, so it changes nothing while an EtcdGuard there records a PVC. At the end it
+# checks that etcd-guard's objects are gone, and counts the pods that still have injected content.
 #
 # Warning: Deletion protection ends. Kubernetes then deletes the PVCs and namespaces whose owner was deleted, and their
 # data is lost. Look for them first (docs/install/uninstall.md).
@@ -88,8 +88,27 @@ list_roles_from_init() {
     awk '$2 ~ /^etcd-guard-/ && $3 == "Role/" $2 && $4 == "etcd-guard/etcd-guard" && NF == 4 { print $1, $2 }'
 }
 
+# Prints the PVCs in the namespace etcd-guard that an EtcdGuard has recorded. They would be deleted with that namespace.
+list_recorded_claims() {
+  local present crd recorded claim
+  present="$("${kubectl[@]}" get pvc -n etcd-guard -o 'jsonpath={.items[*].metadata.name}')" || return
+  [ -n "$present" ] || return 0
+  crd="$("${kubectl[@]}" get crd etcdguards.etcd-guard.io --ignore-not-found -o name)" || return
+  [ -n "$crd" ] || return 0
+  recorded="$("${kubectl[@]}" get etcdguards -n etcd-guard -o 'jsonpath={.items[*].status.volumes.*.claim}')" || return
+  for claim in $present; do
+    case " $recorded " in *" $claim "*) printf '%s\n' "$claim" ;; esac
+  done
+}
+
 if [ -z "$dry_run" ]; then
-  "${kubectl[@]}" get namespaces >/dev/null || { say 'kubectl has failed (see above): nothing was changed'; exit 1; }
+  claims="$(list_recorded_claims)" || { say 'kubectl has failed (see above): nothing was changed'; exit 1; }
+  if [ -n "$claims" ]; then
+    say "the uninstall deletes the namespace etcd-guard, which has etcd's data on these PVCs: ${claims//$'\n'/, }"
+    say 'nothing was changed. First restore a snapshot of that etcd cluster in another namespace, if you need its data.'
+    say 'Then remove the etcd cluster with its PVCs (docs/operate/remove-etcd.md), and run this again.'
+    exit 1
+  fi
 fi
 
 remove 'the webhook configurations: deletions of pods and changes of locked objects may still be denied' \
