@@ -11,8 +11,10 @@ import {
   cacheLags,
   claimGoing,
   claimReserved,
+  claimsKept,
   configFile,
   crashed,
+  dataOnly,
   down,
   edit,
   failingMove,
@@ -221,6 +223,17 @@ test.each<ControllerScene>([
   ['a reported restore, replacement and override', [], ...leftovers, reported],
   ['reservations', [], oneDown, reserved('etcd-2'), claimReserved],
   ['leftover PVCs', ['-record data-etcd-2'], protect, noSet, noPods, remove(PVC, 'data-etcd-2')],
+  ['new PVCs without credentials', ['+kept data-etcd-0', '+kept data-etcd-1', '+kept data-etcd-2'], dataOnly],
+  ['a dead member without credentials', ['+spare data-etcd-2', '-kept data-etcd-2'], dataOnly, claimsKept, oneDown],
+  ['a dead member and a terminating PVC without credentials', [], dataOnly, claimsKept, down('etcd-1'), claimGoing],
+  [
+    'leftover PVCs without credentials',
+    ['-kept data-etcd-2'],
+    dataOnly,
+    claimsKept,
+    noPods,
+    remove(PVC, 'data-etcd-2'),
+  ],
 ])('no fault makes the status drop anything: %s', async (...scene) => {
   expect(await sweepController(updateStatus, scene)).toEqual([]);
 });

@@ -1,4 +1,5 @@
 /** The steps from which the scenes of the sweep are built. */
+import { AUTO_MADE_LABELS, DISCOVERED_ANNOTATION } from '../../src/kubernetes/guards/auto-made.ts';
 import type { Json } from '../../src/text/json.ts';
 import * as objects from '../fakes/kubernetes-objects.ts';
 import { PODS, type GuardedStatefulSet } from './guarded-stateful-set.ts';
@@ -67,6 +68,27 @@ export const neverSeen = all(
   put(objects.secretObject('login', { username: 'root', password: 'secret' })),
   guard({ spec: { members: { auth: { secretName: 'login' } }, policy: { unknown: 'AllowUntilSeen' } }, status: null }),
 );
+
+/** The pods show that they run etcd, where its data is, and that it has a password. */
+export const locked: Step = ({ api }) => {
+  const env = [{ name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name: 'root', key: 'password' } } }];
+  const peers = `--initial-cluster=${PODS.map((pod) => `${pod}=http://${pod}:2380`).join()}`;
+  const args = ['--data-dir=/data/etcd', '--listen-client-urls=http://0.0.0.0:2379', peers];
+  const [container] = objects.claimingSpec('').containers;
+  for (const pod of PODS) api.merge('Pod', pod, { spec: { containers: [{ ...container, args, env }] } });
+};
+/** The EtcdGuard is a data-only one that has recorded nothing yet. */
+export const dataOnly = all(
+  locked,
+  protect,
+  guard({
+    metadata: { labels: AUTO_MADE_LABELS, annotations: { [DISCOVERED_ANNOTATION]: '{"dataOnly":true}' } },
+    status: null,
+  }),
+);
+export const claimsKept = guard({
+  status: { volumes: Object.fromEntries(PODS.map((pod) => [`uid-of-data-${pod}`, { pod, claim: `data-${pod}` }])) },
+});
 
 /** The pods are etcd-4 to etcd-6. Has to be the first step. */
 export const fromFour: Step = (guarded) => guarded.resize(3, 4);

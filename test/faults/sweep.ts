@@ -1,6 +1,7 @@
 /** Plays each scene once without a fault, and then again for each fault of each call to the API server or to etcd. */
 import { expect, onTestFinished, vi } from 'vitest';
 import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
+import { isDataOnly } from '../../src/kubernetes/guards/data-only.ts';
 import { hasDeletionProtection } from '../../src/kubernetes/guards/deletion-protection.ts';
 import {
   getRawLedger,
@@ -9,7 +10,7 @@ import {
   parseSelector,
 } from '../../src/kubernetes/guards/guard-resource.ts';
 import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
-import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
+import { parseClaimOnlyRecords, parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
 import { LEFTOVER_CONDITIONS } from '../../src/status/leftovers/leftovers.ts';
 import { inject, listInjections, RIVAL_CLAIM, type Injection } from './faults.ts';
 import type { Step } from './steps.ts';
@@ -62,6 +63,8 @@ function listState({ api }: GuardedStatefulSet, sinceMs: number): readonly strin
     ...(hasDeletionProtection(guard) ? ['protection'] : []),
     ...(guard.metadata.ownerReferences ?? []).map(({ name }) => `owner ${name}`),
     ...Object.values(parseVolumeRecords(guard)).flatMap(({ claim, removed }) => (removed ? [] : `record ${claim}`)),
+    ...Object.values(parseClaimOnlyRecords(guard)).map(({ claim, spare }) => `${spare ? 'spare' : 'kept'} ${claim}`),
+    ...(isDataOnly(guard) ? ['data-only'] : []),
     ...Object.keys(getRawLedger(guard)).map((uid) => `reservation ${uid}`),
     ...listRecentEntries(guard, sinceMs).map((uid) => `recent ${uid}`),
     ...listTrial(guard),

@@ -1,8 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
+import { isDataOnly } from '../../src/kubernetes/guards/data-only.ts';
 import { parseGuard } from '../../src/kubernetes/guards/guard-resource.ts';
 import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
-import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
+import { parseStoredRecords } from '../../src/kubernetes/guards/volume-records.ts';
 import { StatusReconciler } from '../../src/status/status-reconciler.ts';
 import { watchGuards } from '../../src/status/watched-guards.ts';
 import { toRecord, type Json } from '../../src/text/json.ts';
@@ -12,7 +13,7 @@ import { webhookObject } from '../fakes/kubernetes-objects.ts';
 import { listStored, readObjects, type StoredObject } from './fixtures.ts';
 
 const GUARDS = listStored('EtcdGuard');
-/** The others select no pod. */
+/** The others select no pod, or have never reached their etcd. */
 const GUARDS_WITH_PODS = GUARDS.filter(({ name }) => name === 'etcd');
 
 beforeEach(() => {
@@ -75,7 +76,7 @@ test.each(GUARDS)('the EtcdGuard $name of $release is read whole', ({ object }) 
   expect({
     ...guard?.status,
     disruptedPods: guard?.ledger,
-    volumes: parseVolumeRecords(object),
+    volumes: parseStoredRecords(object),
     trial: parseTrialRecord(object),
   }).toEqual({ disruptedPods: {}, volumes: {}, trial: null, ...toRecord(object['status']) });
 });
@@ -97,3 +98,19 @@ describe.each(GUARDS_WITH_PODS)('the EtcdGuard of $release', ({ release, object 
     expect(toRecord(written['trial'])).toMatchObject(trial);
   });
 });
+
+describe.each(GUARDS.filter(({ name }) => name === 'locked'))(
+  'the data-only EtcdGuard of $release',
+  ({ release, object }) => {
+    test('still keeps only the data, and keeps its records when its status is written', async () => {
+      const stored = toRecord(object['status']);
+      vi.setSystemTime(Date.parse(String(stored['lastCheckTime'])) + 600_000);
+      const api = new FakeKubernetes(...readObjects(release, 'objects.yaml'), ...readObjects(release, 'workload.yaml'));
+      await reconcileStatus(api);
+      const guard = api.at('EtcdGuard', 'locked');
+      const written = toRecord(guard['status']);
+      expect(written['lastCheckTime']).not.toBe(stored['lastCheckTime']);
+      expect([isDataOnly(guard), pickLasting(written)]).toEqual([true, pickLasting(stored)]);
+    });
+  },
+);

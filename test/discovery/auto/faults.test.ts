@@ -6,8 +6,11 @@ import { namespaceObject } from '../../fakes/kubernetes-objects.ts';
 import {
   all,
   CLAIMS,
+  claimsKept,
+  dataOnly,
   edit,
   guard,
+  locked,
   noPods,
   noSet,
   protect,
@@ -41,10 +44,13 @@ function autoMade(...ownerReferences: readonly Json[]): Step {
   return all(protect, guard({ metadata: { labels: AUTO_MADE_LABELS, annotations, ownerReferences } }));
 }
 const listening = { spec: { containers: [{ name: 'etcd', args: ['--listen-client-urls=http://0.0.0.0:2379'] }] } };
-const unguarded = all(
-  remove('EtcdGuard', 'etcd'),
+const open = all(...PODS.map((pod) => edit('Pod', pod, listening)));
+const unguarded = all(remove('EtcdGuard', 'etcd'), put(namespaceObject('default', {})), open);
+const ownedDataOnly = all(
+  dataOnly,
+  claimsKept,
+  guard({ metadata: { ownerReferences: [SET, ...CLAIMS] } }),
   put(namespaceObject('default', {})),
-  ...PODS.map((pod) => edit('Pod', pod, listening)),
 );
 const noClaim = remove(PVC, 'data-etcd-2');
 const leftover = all(autoMade(...CLAIMS), noSet, noPods);
@@ -59,6 +65,14 @@ const operated = all(
 
 test.each<ControllerScene>([
   ['a new etcd', ['+guard', '+selector', '+protection', '+owner etcd'], unguarded],
+  [
+    'a new etcd with a password',
+    ['+guard', '+selector', '+protection', '+owner etcd', '+data-only'],
+    unguarded,
+    locked,
+  ],
+  ['a data-only EtcdGuard', [], ownedDataOnly],
+  ['a data-only EtcdGuard whose etcd needs no Secret any more', ['-data-only'], ownedDataOnly, open],
   ['a new PVC', ['+owner data-etcd-0'], autoMade(SET, ...CLAIMS.slice(1))],
   ['a new PVC of an operator', ['+owner data-etcd-0'], operated],
   ['a deleted PVC', [], autoMade(SET, ...CLAIMS.slice(0, 2)), noClaim],

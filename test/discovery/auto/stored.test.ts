@@ -8,11 +8,11 @@ import { listStored, readObjects } from '../../stored/fixtures.ts';
 
 describe.each(listStored('EtcdGuard').filter(({ object }) => 'labels' in object.metadata))(
   'the EtcdGuard that auto-protect of $release has made',
-  ({ release, object }) => {
+  ({ release, name, object }) => {
     test('still follows its StatefulSet, and keeps its marks, its owners and its policy', async () => {
       vi.useFakeTimers();
       const api = new FakeKubernetes(...readObjects(release, 'objects.yaml'), ...readObjects(release, 'workload.yaml'));
-      const namespace = api.at('Namespace', 'shop');
+      const namespace = api.at('Namespace', object.metadata.namespace ?? '');
       const controller = new AutoProtectController({
         api,
         log: createLogger('error', { write: () => undefined }),
@@ -29,9 +29,9 @@ describe.each(listStored('EtcdGuard').filter(({ object }) => 'labels' in object.
       });
       await vi.advanceTimersByTimeAsync(5_000);
 
-      const guard = api.at('EtcdGuard', 'etcd');
+      const guard = api.at('EtcdGuard', name);
       expect(isAutoMade(guard.metadata)).toBe(true);
-      expect(api.at('Namespace', 'shop')).toEqual(namespace);
+      expect(api.at('Namespace', namespace.metadata.name)).toEqual(namespace);
       expect(guard.metadata).toMatchObject({ uid: object.metadata.uid, labels: object.metadata['labels'] });
       expect(guard.metadata.ownerReferences).toEqual(
         expect.arrayContaining(Object.values(Object(object.metadata['ownerReferences']))),
