@@ -1,55 +1,111 @@
-// The latest release protects an etcd cluster, and is upgraded while a client writes.
+// The latest release protects one etcd cluster in a namespace labelled `enabled`, and one that auto-protect has found.
 import assert from 'node:assert/strict';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { readBlock } from '../../../harness/docs/blocks.ts';
 import { unpackEarlierTree } from '../../../harness/programs/earlier-program.ts';
 import { LATEST_RELEASE } from '../../../harness/programs/releases.ts';
 import { findProgram } from '../../driver/context.ts';
+import { Etcd } from '../../driver/etcd.ts';
+import { writeKustomization } from '../../driver/kustomization.ts';
 import { kubectl, ROOT, run } from '../../driver/programs.ts';
-import { getScope } from '../../driver/scope.ts';
+import { defer, getScope } from '../../driver/scope.ts';
 import { Terminal } from '../../driver/terminal.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { Writer } from '../../driver/writer.ts';
 import { awaitGuardReady, awaitProtected, deleteFollower, expectLeaderKept } from '../checks.ts';
 import { underReviews } from '../reviews.ts';
-import type { Scenario, Stage } from '../scenario.ts';
+import type { Installation, Scenario, Stage } from '../scenario.ts';
 
-async function installLatestRelease(stage: Stage): Promise<void> {
-  const checkout = join(getScope().directory, 'latest');
-  mkdirSync(checkout);
-  await unpackEarlierTree(LATEST_RELEASE, 'deploy/chart', checkout);
-  // The `helm` in the PATH would set this checkout's image.
-  const words = ['install', 'etcd-guard', join(checkout, 'deploy/chart'), '-n', 'etcd-guard', '--create-namespace'];
-  await run(await findProgram('helm'), [...words, '--wait']);
-  await kubectl('apply', '-k', 'deploy/etcd');
-  await stage.etcd.admitApiServer();
-  await awaitProtected(stage);
+const FOUND = 'e2e-found';
+const OLD_VALUES = [
+  'webhook.failurePolicy=Ignore',
+  'webhook.evictionFailurePolicy=Ignore',
+  'autoProtect.failurePolicy=Fail',
+];
+
+function installLatestRelease(values: readonly string[]): Installation {
+  return async (stage) => {
+    const checkout = join(getScope().directory, 'latest');
+    mkdirSync(checkout);
+    await unpackEarlierTree(LATEST_RELEASE, 'deploy/chart', checkout);
+    // The `helm` in the PATH would set this checkout's image.
+    const words = ['install', 'etcd-guard', join(checkout, 'deploy/chart'), '-n', 'etcd-guard', '--create-namespace'];
+    await run(await findProgram('helm'), [...words, '--wait', ...values.map((value) => `--set=${value}`)]);
+    await kubectl('apply', '-k', 'deploy/etcd');
+    await stage.etcd.admitApiServer();
+    await awaitProtected(stage);
+  };
 }
 
-async function upgrade(stage: Stage): Promise<string> {
-  const { image } = stage.platform;
+async function startFoundEtcd(stage: Stage): Promise<Stage> {
+  const etcd = new Etcd(stage.cluster, FOUND);
+  defer(() => etcd.remove());
+  const resources = ['deploy/overlays/etcd/auto-protect'];
+  await kubectl('apply', '-k', writeKustomization({ resources, namespace: FOUND }));
+  await etcd.admitApiServer();
+  const found = { ...stage, etcd };
+  await awaitProtected(found);
+  return found;
+}
+
+/** The commands write files, so they run in a directory of their own. */
+function openTerminal({ platform: { image } }: Stage): Terminal {
   assert.ok(image, 'an upgrade needs the new image');
-  const writer = new Writer(stage.etcd);
-  writer.start();
-  const old = new Set(stage.guard.pods.keys());
-  const reviews = await underReviews(stage, async () => {
-    const terminal = new Terminal({ cwd: ROOT, env: { tag: image.version } });
-    await terminal.paste(readBlock('docs/install/upgrading.md:helm-upgrade'));
-    await waitUntil('the old replicas are gone', () => [...old].every((name) => !stage.guard.pods.has(name)));
-    await awaitGuardReady(stage);
-  });
+  const cwd = join(getScope().directory, 'new');
+  mkdirSync(cwd);
+  symlinkSync(join(ROOT, 'deploy'), join(cwd, 'deploy'));
+  return new Terminal({ cwd, env: { tag: image.version } });
+}
+
+async function replaceReplicas(stage: Stage, terminal: Terminal, commands: string): Promise<void> {
+  const old = [...stage.guard.pods.keys()];
+  await terminal.paste(commands);
+  await waitUntil('the old replicas are gone', () => old.every((name) => !stage.guard.pods.has(name)));
+  await awaitGuardReady(stage);
+}
+
+async function expectProtected(stage: Stage): Promise<void> {
+  await awaitProtected(stage);
   await expectLeaderKept(stage);
   await deleteFollower(stage);
-  return `${reviews}; ${await writer.finish()}`;
+}
+
+/** Upgrades by the changelog's step, and rolls back, while both etcd clusters take writes. */
+async function upgradeAndRollBack(stage: Stage, policy: string): Promise<string> {
+  const found = await startFoundEtcd(stage);
+  const terminal = openTerminal(stage);
+  const writers = [new Writer(stage.etcd), new Writer(found.etcd)];
+  for (const writer of writers) writer.start();
+  const summaries: string[] = [];
+
+  const step = readBlock('CHANGELOG.md:replace-values', { POLICY: policy });
+  const upgrade = async (): Promise<void> => {
+    summaries.push(await underReviews(found, () => replaceReplicas(stage, terminal, step)));
+  };
+  summaries.push(await underReviews(stage, upgrade));
+  for (const one of [stage, found]) await expectProtected(one);
+
+  // The release's webhooks for `auto` come back without a caBundle, so calls to them fail until a replica has written it.
+  const rollback = readBlock('docs/install/upgrading.md:helm-rollback', { REVISION: '1' });
+  summaries.push(await underReviews(stage, () => replaceReplicas(stage, terminal, rollback)));
+  for (const one of [stage, found]) await expectProtected(one);
+  return [...summaries, ...(await Promise.all(writers.map((writer) => writer.finish())))].join('; ');
 }
 
 export const UPGRADES: readonly Scenario[] = [
   {
     name: 'upgrade',
-    purpose: "the manual's command upgrades an installation without values",
-    installation: installLatestRelease,
+    purpose: "the changelog's step upgrades an installation without values, and a rollback undoes it",
+    installation: installLatestRelease([]),
     changesInstallation: true,
-    run: upgrade,
+    run: (stage) => upgradeAndRollBack(stage, 'FailForEtcd'),
+  },
+  {
+    name: 'upgrade-old-values',
+    purpose: 'the same with the three old values for failure policies',
+    installation: installLatestRelease(OLD_VALUES),
+    changesInstallation: true,
+    run: (stage) => upgradeAndRollBack(stage, 'Fail'),
   },
 ];
