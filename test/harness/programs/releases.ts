@@ -18,7 +18,3 @@ export const LATEST_VERSION = '0.10.0';
  * scenarios that finish their restores. Everything else that they stored is in test/fixtures/stored.
  */
 export const LATEST_RELEASE = RELEASES[LATEST_VERSION];
-
-/** With these values, the chart of that release installs what today's chart installs without values. */
-export const LATEST_RELEASE_VALUES =
-  'autoProtect.enabled=true,autoProtect.failurePolicy=FailForEtcd,autoProtect.deletionProtection=true';
