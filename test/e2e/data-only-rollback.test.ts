@@ -99,9 +99,8 @@ test("the changelog's step leaves the release no data-only EtcdGuard", { timeout
 test('without that step, drains finish after a rollback and a second upgrade', { timeout: TIMEOUT_MS }, async () => {
   await replaceReplica(ROLLBACK);
   // This etcd answers the release without a password, so the EtcdGuard starts enforcing.
-  const readQuorumSeen = () =>
-    checkout.paste("kubectl get etcdguard etcd -n password -o 'jsonpath={.status.quorumSeenTime}'");
-  await expect.poll(readQuorumSeen, POLL).not.toBe('');
+  const command = "kubectl get etcdguard etcd -n password -o 'jsonpath={.status.quorumSeenTime}'";
+  await expect.poll(() => checkout.paste(command), POLL).not.toBe('');
 
   await replaceReplica(UPGRADE);
   await expectDataKept();

@@ -130,11 +130,12 @@ async function findGaps(paths: readonly string[], commands: string): Promise<rea
   return [...gaps];
 }
 
+async function readLabels(): Promise<unknown> {
+  const namespaces = await guard.api.admin.list(`/api/v1/namespaces?labelSelector=${LABEL}`);
+  return Object.fromEntries(namespaces.map(({ metadata }) => [metadata.name, metadata.labels?.[LABEL]]));
+}
+
 async function expectLabels(hasAutoProtect: boolean): Promise<void> {
-  const readLabels = async () => {
-    const namespaces = await guard.api.admin.list(`/api/v1/namespaces?labelSelector=${LABEL}`);
-    return Object.fromEntries(namespaces.map(({ metadata }) => [metadata.name, metadata.labels?.[LABEL]]));
-  };
   await expect.poll(readLabels, POLL).toEqual({
     selected: 'enabled',
     'opted-out': 'enabled',
