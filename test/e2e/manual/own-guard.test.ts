@@ -61,11 +61,13 @@ const listNames = (kinds: string) => checkout.paste(`kubectl get ${kinds} -o nam
 const tryDeletion = (object: string) => checkout.show(`kubectl delete ${object} --dry-run=server`);
 
 describe('an EtcdGuard that the reader writes', () => {
-  test('selects the pods in its minimal form, and takes effect with the label', async () => {
-    await apply(readBlock('docs/reference/etcdguard.md:minimal'));
+  test('selects the pods in its minimal form, and takes effect with or without the command for the label', async () => {
+    await expect.poll(listGuards, POLL).toContain('NeedsSecrets');
     expect(await tryDeletion('pod etcd-0')).toContain('"etcd-0" deleted');
-    await follow('docs/reference/etcdguard.md:label-namespace');
+    await apply(readBlock('docs/reference/etcdguard.md:minimal'));
     await expect.poll(() => tryDeletion('pod etcd-0'), POLL).toContain('denied the request');
+    await follow('docs/reference/etcdguard.md:label-namespace');
+    expect(await tryDeletion('pod etcd-0')).toContain('denied the request');
   });
 
   test('reaches etcd with TLS and a password, once the Role exists', async () => {
@@ -101,7 +103,7 @@ describe('an EtcdGuard from the kubectl plugin', () => {
     const output = await followWithPlugin('docs/protect/protect-your-etcd.md:print');
     expect(output).toContain('user root, password from Secret etcd-root');
     expect(output).toContain('tried from here: 3/3 healthy');
-    expect(await listNames('etcdguards')).toBe('');
+    expect(await listNames("etcdguards -l '!etcd-guard.io/made-by'")).toBe('');
   });
 
   test("protects the leader once it is applied, as the runbooks' dry runs show", async () => {
