@@ -3,6 +3,7 @@ import {
   buildUnprotectAdvice,
   findDeletedOwnerAdvice,
   buildRemoveOwnersAdvice,
+  REMOVAL_PAGE,
   UNPROTECTED_IN_AUDIT_MODE,
 } from '../decision/messages/deletion-protection.ts';
 import { findRemainingVoters, getMemberName, type MemberView } from '../decision/cluster-view.ts';
@@ -71,11 +72,18 @@ function formatRowVerdict(
   const isAllowedUnverified = kind === 'allow' && reason === 'Unverifiable';
   const content = isAllowedUnverified
     ? describeUncheckedAllow(evaluation, NEVER_REACHED_QUORUM)
-    : ((kind === 'deny' ? describeShutdown(evaluation) : null) ?? MESSAGES[reason](evaluation));
+    : ((kind === 'deny' ? describeShutdown(evaluation) : null) ?? describeRow(reason, evaluation));
   const message = formatContent(content, evaluation);
   const hadVolume = reason === 'NotRunningHere' && !evaluation.situation.claim.hasNoVolume;
   const losesData = kind === 'allow' && (DATA_LOSS_REASONS.has(reason) || hadVolume);
   return { message, warnings: losesData ? [message] : [] };
+}
+
+/** Whoever deletes a PVC that is in use, such as an operator's finalizer, may mean the whole etcd cluster. */
+function describeRow(reason: ClaimReason, evaluation: ClaimEvaluation): string | DenialParts {
+  const content = MESSAGES[reason](evaluation);
+  if (reason !== 'DataInUse' || typeof content === 'string') return content;
+  return { ...content, next: [...content.next, [`to delete etcd with all its data, see ${REMOVAL_PAGE}`]] };
 }
 
 function formatContent(content: string | DenialParts, { situation }: ClaimEvaluation): string {
@@ -216,7 +224,8 @@ function isProtectedAndStopping(evaluation: ClaimEvaluation): boolean {
 /** Describes a denial by deletion protection. `rowReason` is why the rules for a running etcd keep the claim. */
 function describeProtection(evaluation: ClaimEvaluation, rowReason?: ClaimReason): DenialParts {
   const { claim, request, guards } = evaluation.situation;
-  const unprotect = claim.protectedBy === undefined ? [] : [buildUnprotectAdvice(claim.protectedBy)];
+  const suspends = !isProtectedAndStopping(evaluation);
+  const unprotect = claim.protectedBy === undefined ? [] : [buildUnprotectAdvice(claim.protectedBy, { suspends })];
   const keep = mayBeGarbageCollector(request.user) ? [buildRemoveOwnersAdvice(claim.namespace, [claim.name])] : [];
   const denial = rowReason === undefined || isProtectedAndStopping(evaluation) ? null : MESSAGES[rowReason](evaluation);
   if (denial === null || typeof denial === 'string') {

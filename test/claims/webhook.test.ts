@@ -670,7 +670,7 @@ describe('with deletion protection', () => {
     protect({}, metadata);
     uninstall();
     expect((await answerTo('data-etcd-2')).message).toContain(
-      `${tool} manages the EtcdGuard: set the field there, in an earlier commit`,
+      `${tool} manages the EtcdGuard: make the change there, in an earlier commit`,
     );
   });
 

@@ -10,6 +10,7 @@ import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
 import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { startServiceNetwork, type ServiceNetwork } from '../harness/network/service-network.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { until } from '../harness/processes/until.ts';
 import { isSpare, type Reported } from '../model/spare-claims.ts';
@@ -48,10 +49,13 @@ type Etcd = Readonly<Record<'namespace' | 'guard' | 'claim', string>>;
 const KINDS = ['namespace', 'guard', 'claim'] as const;
 
 let api: KubeApiserver;
+/** Has no endpoints, so a call to a webhook fails on this machine. */
+let network: ServiceNetwork;
 let count = 0;
 
 beforeAll(async () => {
-  api = await startKubeApiserver();
+  network = await startServiceNetwork();
+  api = await startKubeApiserver({ args: network.args });
   // This value leaves out the policy's fail-closed copy, which has its own tests below.
   await installChart(api, [NO_DELETION_PROTECTION]);
   // etcd-guard does not run. Remove its webhooks, so that only the admission policy decides.
@@ -62,6 +66,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await api?.stop();
+  await network?.close();
 });
 
 async function createEtcd(setup: Setup = {}): Promise<Etcd> {
@@ -140,18 +145,25 @@ function breakGlass(reason: string, end?: string): Setup {
   return { claim: { annotations } };
 }
 
+function withCondition(type: string, reason: string): Fields {
+  return { conditions: [{ type, status: 'False', reason, message: '', lastTransitionTime: LAST_CHECK }] };
+}
+
 const HEALTHY: Reported = { isHealthy: true, raftIndex: 7 };
 const DOWN: Reported = { isHealthy: false, raftIndex: 7 };
+/** A member that runs on a Terminating PVC. */
+const AT_RISK: Reported = { ...HEALTHY, isDataAtRisk: true };
 
 /** A member in the status, and the record of its PVC. */
 type Voter = Reported & { readonly member?: Fields; readonly record?: Fields };
 
 /** An etcd with a leader, whose first voter has the PVC. That PVC has no "etcd" in its name. */
 function withVoters(voters: readonly Voter[], claim: Fields = {}): Setup {
-  const members = voters.map(({ isHealthy, member }, at) => ({
+  const members = voters.map(({ isHealthy, isDataAtRisk, member }, at) => ({
     id: `a${at}`,
     role: 'Follower',
     health: isHealthy ? 'Healthy' : 'Unknown',
+    dataAtRisk: isDataAtRisk,
     ...member,
   }));
   const [own, ...others] = voters.map(({ raftIndex, record }, at) => ({
@@ -178,6 +190,10 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
   const LAST_COPY = /may hold the last good copy.* Reason: DeletionProtected/;
   const TOO_FEW = /too few other members were healthy.* Reason: DeletionProtected/;
   const downBeside = (other: Voter): Setup => withVoters([DOWN, other, other]);
+  const withCorruptAlarm = (own: Voter): Setup => {
+    const setup = withVoters([own, HEALTHY, HEALTHY]);
+    return { ...setup, status: { ...setup.status, ...withCondition('Writable', 'CorruptAlarm') } };
+  };
   const MOVED: Voter = { ...HEALTHY, record: { member: 'a0', raftIndex: '8' } };
   const withIndexes = (own: string, others: string): Setup => {
     const other = { ...HEALTHY, record: { raftIndex: others } };
@@ -210,6 +226,25 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
     ['of a removed member', withVoters([{ ...DOWN, record: { removed: true } }, DOWN, HEALTHY]), PASSES],
     ['of the second of two members that are down', withVoters([DOWN, DOWN, HEALTHY]), TOO_FEW],
     ['of one of two members that are down among five', withVoters([DOWN, DOWN, ...ALL_HEALTHY]), PASSES],
+    ['beside a member whose data is at risk', withVoters([DOWN, AT_RISK, HEALTHY]), /too few other.* DataKept says/],
+    [
+      'whose only copy is at risk',
+      withVoters([{ ...DOWN, raftIndex: 8 }, { ...AT_RISK, raftIndex: 8 }, ...ALL_HEALTHY]),
+      LAST_COPY,
+    ],
+    ['of a healthy member whose data is at risk', withVoters([AT_RISK, HEALTHY, HEALTHY]), RETRY],
+    [
+      'of a dead member whose other PVC is Terminating',
+      withVoters([{ ...DOWN, isDataAtRisk: true }, HEALTHY, HEALTHY]),
+      PASSES,
+    ],
+    [
+      'of a removed member, beside data that is at risk',
+      withVoters([{ ...DOWN, record: { removed: true } }, AT_RISK, HEALTHY]),
+      PASSES,
+    ],
+    ['of a member that is down during a CORRUPT alarm', withCorruptAlarm(DOWN), /last good copy: etcd has a CORRUPT/],
+    ['of a removed member during a CORRUPT alarm', withCorruptAlarm({ ...DOWN, record: { removed: true } }), PASSES],
     ['beside a voter and a learner', withVoters([DOWN, HEALTHY, { ...HEALTHY, member: { role: 'Learner' } }]), TOO_FEW],
     ['beside members of another cluster', downBeside({ ...HEALTHY, record: { clusterId: 'c2' } }), LAST_COPY],
     ['beside members without a PVC', downBeside({ ...HEALTHY, record: { claim: undefined } }), LAST_COPY],
@@ -248,7 +283,10 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
   });
 
   test('agrees with the model on each status of three voters', async () => {
-    const kinds = [HEALTHY, DOWN].flatMap((kind) => [6, 7, 8].map((raftIndex) => ({ ...kind, raftIndex })));
+    const kinds = [
+      AT_RISK,
+      ...[HEALTHY, DOWN].flatMap((kind) => [6, 7, 8].map((raftIndex) => ({ ...kind, raftIndex }))),
+    ];
     const pairs = kinds.flatMap((first, at) => kinds.slice(at).map((second) => [first, second]));
     const cases = [HEALTHY, DOWN].flatMap((own) => pairs.map((others) => ({ own, others })));
     const claims: string[] = [];
@@ -275,11 +313,7 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
   });
 });
 
-const NEEDS_SECRETS = {
-  conditions: [
-    { type: 'Accepted', status: 'False', reason: 'NeedsSecrets', message: '', lastTransitionTime: LAST_CHECK },
-  ],
-};
+const NEEDS_SECRETS = withCondition('Accepted', 'NeedsSecrets');
 /** The PVC of an etcd cluster for which etcd-guard has no credentials. Its namespace has no label. */
 const IN_USE: Setup = { labels: {}, status: NEEDS_SECRETS, record: NO_MEMBER };
 
@@ -384,6 +418,16 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     expect(await listRefused(etcd)).toEqual(kinds);
   });
 
+  test("keeps the PVCs in etcd-guard's own namespace, which the webhooks exclude, unless they have break-glass", async () => {
+    await api.admin.patch('/api/v1/namespaces/etcd-guard', { metadata: { labels: { [LABEL]: 'enabled' } } });
+    const etcd = await addEtcd('etcd-guard', 'etcd', { status: { ...LEADS, lastCheckTime: new Date().toISOString() } });
+    await settle();
+    const refusal = await tryDelete(etcd.claim);
+    expect(refusal).toContain('etcd-guard is never asked about its own namespace');
+    await paste(refusal, 'kubectl annotate');
+    await expectRefused(etcd, NOT_THE_CLAIM);
+  });
+
   test('is not lifted by suspend', async () => {
     const etcd = await createEtcd();
     await api.admin.patch(etcd.guard, { spec: { suspend: true, policy: { shutdown: 'Allow' } } });
@@ -478,10 +522,25 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     const refusal = await tryDelete(etcd[kind]);
     expect(refusal).toContain(`etcd cluster shop-${count}/etcd, which has deletion protection`);
     expect(refusal).toContain('. Reason: DeletionProtected. ');
-    expect(refusal).toContain('on again afterwards if you keep this etcd');
+    expect(refusal).toContain('undo that afterwards if you keep this etcd');
     expect(refusal).not.toMatch(/\n|commit|owner/);
     await paste(refusal, 'kubectl patch etcdguard');
     await expectRefused(etcd, []);
+  });
+
+  test.each<[string, Setup, (typeof KINDS)[number], boolean]>([
+    ['a PVC of a running etcd', withVoters([HEALTHY]), 'claim', true],
+    ['a PVC of an etcd without a quorum', { status: withCondition('Reachable', 'NoAgreedMemberList') }, 'claim', true],
+    ['a PVC of a stopped etcd', { status: withCondition('Reachable', 'NoPodSelected') }, 'claim', false],
+    ['a PVC of an etcd without credentials', IN_USE, 'claim', false],
+    ['the namespace of a running etcd', withVoters([HEALTHY]), 'namespace', false],
+  ])('for %s, prints a command whose suspension of the EtcdGuard is $3', async (_what, setup, kind, isSuspended) => {
+    const etcd = await createEtcd(setup);
+    await expectRefused(etcd);
+    await paste(await tryDelete(etcd[kind]), 'kubectl patch etcdguard');
+    const { spec } = await api.admin.get(etcd.guard);
+    expect(spec).toHaveProperty('policy.deletionProtection', false);
+    expect(spec?.['suspend'] === true).toBe(isSuspended);
   });
 
   test.each<Fields>([
@@ -601,7 +660,7 @@ describe('while the API server does not know the kind EtcdGuard', { timeout: 180
 
   beforeAll(async () => {
     await api.stop();
-    api = await startKubeApiserver();
+    api = await startKubeApiserver({ args: network.args });
     await installChart(api);
     await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
     await until('EtcdGuards are served', () =>

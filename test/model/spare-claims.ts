@@ -2,7 +2,8 @@ import type { Model, Step } from './explore.ts';
 
 /**
  * Three voters whose PVCs are deleted while etcd-guard is down, so that the admission policy decides by the last status.
- * etcd goes on accepting writes, and its members fail and recover. Before that status, members may come back empty.
+ * etcd goes on accepting writes, and its members fail and recover. Before that status, members may come back empty, and
+ * the webhook may allow the deletion of a PVC, on which its member then recovers.
  */
 
 /** Parts of the policy's rule that can be left out, to see what each is there for. */
@@ -10,22 +11,31 @@ export interface Parts {
   readonly keepsHealthyVoters: boolean;
   readonly needsHealthyQuorum: boolean;
   readonly comparesRaftIndex: boolean;
+  readonly discountsDataAtRisk: boolean;
 }
 
-export const FULL_DESIGN: Parts = { keepsHealthyVoters: true, needsHealthyQuorum: true, comparesRaftIndex: true };
+export const FULL_DESIGN: Parts = {
+  keepsHealthyVoters: true,
+  needsHealthyQuorum: true,
+  comparesRaftIndex: true,
+  discountsDataAtRisk: true,
+};
 
 /** What the status says about a voter and its PVC. */
 export interface Reported {
   readonly isHealthy: boolean;
   readonly raftIndex: number;
+  readonly isDataAtRisk?: boolean;
 }
 
 /** The rule of "PVCs that the policy decides" in docs/dev/decision.md, for listed voters of one cluster. */
 export function isSpare(own: Reported, others: readonly Reported[], parts = FULL_DESIGN): boolean {
-  const healthy = [own, ...others].filter(({ isHealthy }) => isHealthy);
+  const remaining = [own, ...others].filter(
+    ({ isHealthy, isDataAtRisk = false }) => isHealthy && !(parts.discountsDataAtRisk && isDataAtRisk),
+  );
   if (parts.keepsHealthyVoters && own.isHealthy) return false;
-  if (parts.needsHealthyQuorum && healthy.length <= (others.length + 1) / 2) return false;
-  return healthy.some(({ raftIndex }) => !parts.comparesRaftIndex || raftIndex >= own.raftIndex);
+  if (parts.needsHealthyQuorum && remaining.length <= (others.length + 1) / 2) return false;
+  return remaining.some(({ raftIndex }) => !parts.comparesRaftIndex || raftIndex >= own.raftIndex);
 }
 
 interface Voter {
@@ -67,13 +77,14 @@ function listVoterSteps(state: State, voter: Voter, at: number, parts: Parts): r
   const { voters, status, acknowledged } = state;
   const change = (changes: Partial<Voter>): State => ({ ...state, voters: voters.with(at, { ...voter, ...changes }) });
   const steps = [{ label: `${at} ${voter.isUp ? 'fails' : 'recovers'}`, next: change({ isUp: !voter.isUp }) }];
-  const own = status?.[at];
-  if (own !== undefined && isSpare(own, status?.toSpliced(at, 1) ?? [], parts))
+  if (status?.some((own, index) => index === at && isSpare(own, status.toSpliced(at, 1), parts)))
     steps.push({ label: `the PVC of ${at} is deleted`, next: change({ isDeleted: true }) });
-  const hasOtherCopy = voters.toSpliced(at, 1).some(({ raftIndex }) => raftIndex >= acknowledged);
-  if (status === null && hasOtherCopy)
-    steps.push({ label: `${at} comes back empty`, next: { ...change({ raftIndex: 0 }), wasWiped: true } });
-  return steps;
+  if (status !== null) return steps;
+  const othersKept = voters.toSpliced(at, 1).filter(({ isDeleted }) => !isDeleted);
+  if (!othersKept.some(({ raftIndex }) => raftIndex >= acknowledged)) return steps;
+  if (!voter.isUp && othersKept.filter(({ isUp }) => isUp).length === 2)
+    steps.push({ label: `the webhook allows deleting the PVC of ${at}`, next: change({ isDeleted: true }) });
+  return [...steps, { label: `${at} comes back empty`, next: { ...change({ raftIndex: 0 }), wasWiped: true } }];
 }
 
 function hasQuorum({ voters }: State): boolean {
@@ -92,9 +103,10 @@ function listOutages(state: State): readonly Step<State>[] {
   // Without a quorum the status names no leader, and the policy keeps every PVC.
   if (state.status !== null || !hasQuorum(state)) return [];
   return Array.from({ length: 2 ** state.voters.length }, (_, bits) => {
-    const status = state.voters.map(({ isUp, raftIndex }, at) => ({
+    const status = state.voters.map(({ isUp, raftIndex, isDeleted }, at) => ({
       isHealthy: isUp && (bits & (1 << at)) !== 0,
       raftIndex,
+      isDataAtRisk: isDeleted,
     }));
     return { label: `etcd-guard writes ${JSON.stringify(status)}, and goes down`, next: { ...state, status } };
   });

@@ -18,9 +18,13 @@ to delete it anyway, which would be wrong after a deletion that has succeeded.
 matchConditions:
   - name: has-deletion-protection
     expression: params.spec.?policy.?deletionProtection.orValue(true) == true
+  # The policy runs once for each EtcdGuard of the namespace, so this skips those that the object does not concern.
   # Entries without a claim belong to pods whose data is not on a PVC.
-  - name: has-recorded-a-claim
-    expression: params.?status.?volumes.orValue({}).exists(uid, has(params.status.volumes[uid].claim))
+  - name: concerns-a-recorded-claim
+    expression: >-
+      request.kind.kind == 'PersistentVolumeClaim' ? params.?status.?volumes[?oldObject.metadata.uid].?claim.hasValue() :
+      (request.kind.kind == 'Namespace' || oldObject.metadata.uid == params.metadata.uid) &&
+      params.?status.?volumes.orValue({}).exists(uid, has(params.status.volumes[uid].claim))
   - name: not-terminating
     expression: '!has(oldObject.metadata.deletionTimestamp)'
   - name: caller-not-exempt
@@ -42,7 +46,9 @@ variables:
     expression: has(namespaceObject.metadata.deletionTimestamp)
   # Must match the webhooks' namespaceSelector.
   - name: isReviewed
-    expression: namespaceObject.metadata.?labels[?'etcd-guard.io/protect'].orValue('') in ['enabled', 'auto']
+    expression: >-
+      namespaceObject.metadata.?labels[?'etcd-guard.io/protect'].orValue('') in ['enabled', 'auto'] &&
+      request.namespace != 'etcd-guard'
   # If controllers don't use separate service accounts, they all run as system:kube-controller-manager.
   - name: isGarbageCollector
     expression: >-
@@ -84,24 +90,35 @@ variables:
   - name: healthyVoters
     expression: >-
       variables.guard.status.?members.orValue([]).filter(one,
-      has(one.id) && one.health == 'Healthy' && one.?role.orValue('') != 'Learner').map(one, one.id)
+      has(one.id) && one.health == 'Healthy' && one.?role.orValue('') != 'Learner')
+  # A member still runs on a PVC that is being deleted, but loses its data with its pod.
+  - name: remainingVoters
+    expression: variables.healthyVoters.filter(one, !one.?dataAtRisk.orValue(false)).map(one, one.id)
+  - name: isHealthyVoter
+    expression: variables.healthyVoters.exists(one, one.id == variables.record.member)
   # The status may be old. If the PVCs of a quorum are kept, one of them also has each write that was made since.
-  - name: hasHealthyQuorum
-    expression: 2 * size(variables.healthyVoters) > variables.guard.status.?voters.orValue(0)
+  - name: hasRemainingQuorum
+    expression: 2 * size(variables.remainingVoters) > variables.guard.status.?voters.orValue(0)
   # Members that came back empty are healthy too. The raft indexes are compared as text, because uint() fails on some that
   # the CRD accepts, and the policy ignores an expression that fails.
-  - name: isDataOnHealthyVoter
+  - name: isDataOnRemainingVoter
     expression: >-
       variables.volumes.exists(uid, has(variables.volumes[uid].claim) && has(variables.volumes[uid].member) &&
-      variables.volumes[uid].member in variables.healthyVoters &&
+      variables.volumes[uid].member in variables.remainingVoters &&
       variables.volumes[uid].clusterId == variables.record.clusterId &&
       (size(variables.volumes[uid].raftIndex) == size(variables.record.raftIndex) ?
       variables.volumes[uid].raftIndex >= variables.record.raftIndex :
       size(variables.volumes[uid].raftIndex) > size(variables.record.raftIndex)))
+  - name: conditionReasons
+    expression: variables.guard.status.?conditions.orValue([]).map(one, one.?reason.orValue(''))
+  # The healthy members may be the damaged ones.
+  - name: hasCorruptAlarm
+    expression: "'CorruptAlarm' in variables.conditionReasons"
   - name: isSpare
     expression: >-
       variables.isRemoved ||
-      !(variables.record.member in variables.healthyVoters) && variables.hasHealthyQuorum && variables.isDataOnHealthyVoter
+      !variables.isHealthyVoter && !variables.hasCorruptAlarm &&
+      variables.hasRemainingQuorum && variables.isDataOnRemainingVoter
   # The remaining variables are used in the messages. The API server accepts no line break in a message, so each
   # message names its reason before its commands.
   - name: cluster
@@ -111,18 +128,24 @@ variables:
       ['meta.helm.sh/release-name', 'argocd.argoproj.io/tracking-id', 'argocd.argoproj.io/instance',
       'app.kubernetes.io/instance', 'kustomize.toolkit.fluxcd.io/name'].exists(key,
       key in variables.guard.metadata.?labels.orValue({}) || key in variables.guard.metadata.?annotations.orValue({}))
+  # Without deletion protection, the webhook still keeps the PVCs of a running etcd cluster, unless it is suspended.
+  - name: needsSuspension
+    expression: >-
+      request.kind.kind == 'PersistentVolumeClaim' &&
+      !variables.conditionReasons.exists(reason, reason in ['NoPodSelected', 'NeedsSecrets'])
   - name: lift
     expression: >-
-      'turn deletion protection off' +
-      (variables.isGuardManaged ? ' (a tool manages the EtcdGuard: set the field there, in an earlier commit)' : '') +
-      ', and on again afterwards if you keep this etcd: kubectl patch etcdguard ' + variables.guard.metadata.name + ' -n ' + request.namespace +
-      ' --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\''
+      'turn deletion protection off' + (variables.needsSuspension ? ' and suspend the EtcdGuard' : '') +
+      (variables.isGuardManaged ? ' (a tool manages the EtcdGuard: make the change there, in an earlier commit)' : '') +
+      ', and undo that afterwards if you keep this etcd (if the command is Forbidden, see docs/operate/remove-etcd.md#if-you-may-not-change-the-etcdguard)' +
+      ': kubectl patch etcdguard ' + variables.guard.metadata.name + ' -n ' + request.namespace + ' --type=merge -p \'{"spec":{' +
+      (variables.needsSuspension ? '"suspend":true,' : '') + '"policy":{"deletionProtection":false}}}\''
   - name: claim
     expression: "'pvc ' + variables.target.metadata.name + ' -n ' + request.namespace"
   - name: whyUnknown
     expression: >-
       'etcd-guard can\'t tell whether other members have that data, because ' +
-      (variables.guard.status.?conditions.orValue([]).exists(one, one.?reason.orValue('') == 'NeedsSecrets') ?
+      ('NeedsSecrets' in variables.conditionReasons ?
       'it has no credentials for this etcd cluster' : 'the PVC\'s member has never answered it')
   # The printed override takes its end from the user's clock. If that is late, the override has ended when it is set.
   - name: breakGlassProblem
@@ -192,13 +215,20 @@ validations:
       !has(variables.guard.status.leader) ? 'is stopped or has no leader. If etcd has lost its quorum, keep its PVCs,
       undo any scale-down, and follow docs/repair/lost-quorum.md instead. ' :
       variables.isKeptFromCollector ? 'its member is not known to be removed from etcd. ' :
+      request.namespace == 'etcd-guard' ? 'etcd-guard is never asked about its own namespace. To have deletions checked,
+      run etcd in another namespace. ' :
       !variables.isReviewed ? 'its namespace lacks the label by which etcd-guard is asked. ' :
-      variables.record.member in variables.healthyVoters ?
+      variables.isHealthyVoter ?
       'its member was healthy at etcd-guard\'s last check. If the member has just failed or been removed, retry for a
       minute. If it has moved to another PVC, give this PVC the label etcd-guard.io/runs=etcd, so that etcd-guard checks
       the deletion. To replace a member, follow docs/repair/members.md. ' :
-      !variables.hasHealthyQuorum ?
-      'too few other members were healthy at etcd-guard\'s last check. Retry once a quorum of them is healthy. ' :
+      variables.hasCorruptAlarm ? 'may hold the last good copy: etcd has a CORRUPT alarm. Find the damaged member, and
+      remove it from etcd first: see docs/repair/alarms-and-credentials.md#corrupt. ' :
+      !variables.hasRemainingQuorum ?
+      'too few other members were healthy at etcd-guard\'s last check' +
+      (size(variables.remainingVoters) == size(variables.healthyVoters) ? '. Retry once a quorum of them is healthy. ' :
+      ', not counting those that may lose their data with their pod. Repair those first, as the EtcdGuard\'s condition
+      DataKept says. ') :
       'may hold the last good copy: no healthy member\'s PVC is known to have its data. If the others came back empty,
       keep this PVC, and follow docs/repair/lost-quorum.md instead. ') +
       ('etcd-guard.io/break-glass' in variables.annotations ?

@@ -14,25 +14,34 @@ export const REMOVAL_PAGE = 'docs/operate/remove-etcd.md';
 
 export const UNPROTECTED_IN_AUDIT_MODE = 'Deletion protection has no effect in audit mode.';
 
-/** Returns the step that turns deletion protection off. */
-export function buildUnprotectAdvice({ namespace, name, managedBy }: DeletionProtector): Advice {
+/**
+ * Returns the step that turns deletion protection off. The PVCs of a running etcd cluster are still kept after that,
+ * unless the step also `suspends` the EtcdGuard.
+ */
+export function buildUnprotectAdvice(protector: DeletionProtector, { suspends = false } = {}): Advice {
+  const { managedBy } = protector;
+  const step = suspends
+    ? 'if you mean to stop etcd and delete all data, turn deletion protection off and suspend the EtcdGuard'
+    : 'if you mean to delete the data, turn deletion protection off';
   const how =
-    managedBy === null ? '' : ` (${managedBy} manages the EtcdGuard: set the field there, in an earlier commit)`;
+    managedBy === null ? '' : ` (${managedBy} manages the EtcdGuard: make the change there, in an earlier commit)`;
+  const ifForbidden = `if the command is Forbidden, see ${REMOVAL_PAGE}#if-you-may-not-change-the-etcdguard`;
   return [
-    `if you mean to delete the data, turn deletion protection off${how}, and on again afterwards if you keep this etcd`,
-    formatPatchCommand(namespace, name, false),
+    `${step}${how}, and undo that afterwards if you keep this etcd (${ifForbidden})`,
+    formatPatchCommand(protector, { ...(suspends && { suspend: true }), policy: { deletionProtection: false } }),
   ];
 }
 
 /** Returns the step that turns deletion protection on. */
-export function describeHowToProtect({ namespace, name, managedBy }: DeletionProtector): string {
+export function describeHowToProtect(protector: DeletionProtector): string {
+  const { managedBy } = protector;
   return managedBy === null
-    ? `\`${formatPatchCommand(namespace, name, true)}\``
+    ? `\`${formatPatchCommand(protector, { policy: { deletionProtection: true } })}\``
     : `set spec.policy.deletionProtection: true in the manifest that ${managedBy} applies`;
 }
 
-function formatPatchCommand(namespace: string, name: string, isOn: boolean): string {
-  return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"policy":{"deletionProtection":${isOn}}}}'`;
+function formatPatchCommand({ namespace, name }: DeletionProtector, spec: object): string {
+  return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '${JSON.stringify({ spec })}'`;
 }
 
 /** Returns the command after which the garbage collector no longer wants these claims. */
