@@ -4,14 +4,15 @@ import {
   orApiError,
   type ApiGetter,
   type ApiReader,
+  type KubernetesObject,
   type Stored,
 } from '../kubernetes/api/api.ts';
 import { readClaimStates } from '../kubernetes/members/claims.ts';
 import { readCurrentDataRetention } from '../kubernetes/members/data-loss.ts';
-import type { GuardSpec } from '../kubernetes/guards/guard-resource.ts';
+import { parseSelector, type GuardSpec } from '../kubernetes/guards/guard-resource.ts';
 import { toLivePod, getMemberPort, type LivePod } from '../kubernetes/members/live-pod.ts';
 import type { StatefulSet } from '../objects/kinds.ts';
-import { formatSelector, type LabelSelector } from '../kubernetes/guards/label-selector.ts';
+import { formatSelector } from '../kubernetes/guards/label-selector.ts';
 import { withPodNameLabel } from '../pods/labels.ts';
 import { mergeSelectors } from '../kubernetes/guards/merge-selectors.ts';
 import type { Pod } from '../objects/pod.ts';
@@ -32,26 +33,40 @@ interface GuardedPod {
  */
 const MAX_POD_LISTS = 3;
 
+/** The key is the first object of a list. Reviews that share a read get the same objects, and no other review does. */
+const podSelectorsByList = new WeakMap<KubernetesObject, readonly string[]>();
+
 /**
- * Lists the guarded pods that mount the claim. `selectors` are the guards' selectors; null matches all pods. A failed
- * LIST is ignored if another LIST finds such a pod, so that one guard's failure does not affect another guard's claims.
+ * Returns the label selectors that find the pods of all EtcdGuards in the result of one LIST. An invalid selector
+ * matches all pods. In a burst, this is computed once for each shared read, and not for each review.
+ */
+export function getPodSelectors(guards: readonly KubernetesObject[]): readonly string[] {
+  const [first] = guards;
+  if (first === undefined) return [];
+  const known = podSelectorsByList.get(first);
+  if (known !== undefined) return known;
+  const selectors = guards.map((guard) => parseSelector(guard) ?? {});
+  const merged = mergeSelectors(selectors, MAX_POD_LISTS).map(formatSelector);
+  podSelectorsByList.set(first, merged);
+  return merged;
+}
+
+/**
+ * Lists the guarded pods that mount the claim. A failed LIST is ignored if another LIST finds such a pod, so that one
+ * guard's failure does not affect another guard's claims.
  */
 export async function listMountingPods(
   claim: { readonly namespace: string; readonly name: string },
   {
-    selectors,
+    labelSelectors,
     isGuarded,
   }: {
-    readonly selectors: readonly (LabelSelector | null)[];
+    readonly labelSelectors: readonly string[];
     readonly isGuarded: (pod: LivePod) => boolean;
   },
   api: ApiReader,
   remainingMs: () => number,
 ): Promise<readonly LivePod[]> {
-  const labelSelectors = mergeSelectors(
-    selectors.map((selector) => selector ?? {}),
-    MAX_POD_LISTS,
-  ).map(formatSelector);
   const filter = ({ spec }: Pod): boolean =>
     (spec?.volumes ?? []).some((volume) => volume.persistentVolumeClaim?.claimName === claim.name);
   const lists = await Promise.all(

@@ -9,7 +9,7 @@ import {
   type ParsedGuardObject,
 } from '../kubernetes/guards/cluster-reader.ts';
 import { listReviewedClaims, toDeletionProtector } from '../kubernetes/guards/deletion-protection.ts';
-import { parseGuard, parseSelector, guardsIn } from '../kubernetes/guards/guard-resource.ts';
+import { parseGuard, getRawStatus, guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import { guardSpec } from '../kubernetes/guards/guard-resource-schema.ts';
 import { isNamespaceTerminating } from '../kubernetes/guards/protection.ts';
 import { isSuspended, findSelectingGuards } from '../kubernetes/guards/selecting-guards.ts';
@@ -17,12 +17,13 @@ import { parseVolumeRecords, toDataRecord } from '../kubernetes/guards/volume-re
 import { toLivePod, getPodFacts, type LivePod } from '../kubernetes/members/live-pod.ts';
 import { isJobPod } from '../kubernetes/members/pod-facts.ts';
 import { looksLikeMember } from '../pods/signs.ts';
-import { getOwn } from '../text/json.ts';
+import { getOwn, toRecord } from '../text/json.ts';
 import { createTimeBudget, type TimeBudget } from '../webhook/admission/deadline.ts';
 import type { GuardedCluster } from '../webhook/admission/guard-source.ts';
 import type { ClaimRequest } from './claim-request.ts';
 import {
   areAllPodsGoing,
+  getPodSelectors,
   hasLiveStatefulSet,
   keepsDataOn,
   listMountingPods,
@@ -76,7 +77,9 @@ export async function readClaim(
   const guardObjects = allGuardObjects.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   if (guardObjects.length === 0) return NOT_GUARDED;
   if (await isNamespaceTerminating(lookupApi, namespace, remainingMs())) return NOT_GUARDED;
-  const protector = guardObjects.find((guard) => listReviewedClaims(guard).some(({ uid }) => uid === claimUid));
+  const protector = guardObjects.find(
+    (guard) => hasVolumeEntry(guard, request) && listReviewedClaims(guard).some(({ uid }) => uid === claimUid),
+  );
   const context = { request, reader, lookupApi, guardObjects, protector, remainingMs };
   const snapshot = await readByPods(context);
   if (protector === undefined) return snapshot ?? readUnusedClaim(context);
@@ -90,10 +93,10 @@ export async function readClaim(
 async function readByPods(context: ReadContext): Promise<ClaimSnapshot | null> {
   const { request, lookupApi, guardObjects, remainingMs } = context;
   const { namespace, name } = request;
-  const selectors = guardObjects.map(parseSelector);
+  const labelSelectors = getPodSelectors(guardObjects);
   // Other pods that mount the claim, such as those of backup Jobs, say nothing about whose data is on it.
   const isGuarded = (pod: LivePod): boolean => !isJobPod(pod) && findSelectingGuards(guardObjects, pod).length > 0;
-  const pods = await listMountingPods(request, { selectors, isGuarded }, lookupApi, remainingMs);
+  const pods = await listMountingPods(request, { labelSelectors, isGuarded }, lookupApi, remainingMs);
   if (pods.length > 0) return readUsedClaim(pods, context);
   // A claim still counts as in use while its StatefulSet is replacing the pod.
   const nextPod = await readPodFromTemplate(namespace, name, lookupApi, remainingMs);
@@ -214,6 +217,11 @@ async function resolveGuard({ object }: ParsedGuardObject, pod: string, { reques
   return { cluster: snapshot === null ? cluster : reader.buildCluster(snapshot, target), snapshot };
 }
 
-function findVolumeRecord(guard: KubernetesObject, { claimUid }: ClaimRequest) {
-  return getOwn(parseVolumeRecords(guard), claimUid ?? '');
+function findVolumeRecord(guard: KubernetesObject, request: ClaimRequest) {
+  return hasVolumeEntry(guard, request) ? getOwn(parseVolumeRecords(guard), request.claimUid ?? '') : undefined;
+}
+
+/** This cheap check avoids parsing the records of each EtcdGuard in the namespace. */
+function hasVolumeEntry(guard: KubernetesObject, { claimUid }: ClaimRequest): boolean {
+  return Object.hasOwn(toRecord(getRawStatus(guard)['volumes']), claimUid ?? '');
 }

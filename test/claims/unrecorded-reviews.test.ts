@@ -44,6 +44,31 @@ test('a burst of such deletions lists the EtcdGuards and the pods only twice', a
   expect(list).toHaveBeenCalledTimes(4);
 });
 
+test('a burst parses the selectors of the EtcdGuards no more often than two deletions do, and none of their records', async () => {
+  const { api, list, deleteOthers, finish } = createScene();
+  const reads = { spec: 0, record: 0 };
+  const countReads = (what: keyof typeof reads, value: unknown) => ({
+    enumerable: true,
+    get: () => {
+      reads[what] += 1;
+      return value;
+    },
+  });
+  const guard = api.at('EtcdGuard', 'etcd');
+  const volumes = Object.defineProperty({}, 'uid-of-data-etcd-0', countReads('record', { pod: 'etcd-0' }));
+  const copyGuard = () =>
+    Object.defineProperty({ ...guard, status: { volumes } }, 'spec', countReads('spec', guard['spec']));
+  list.mockImplementation(async ({ plural }) => {
+    await sleep(LIST_MS);
+    return plural === 'etcdguards' ? [copyGuard()] : [];
+  });
+  await finish(deleteOthers(2));
+  const forTwo = reads.spec;
+  await finish(deleteOthers(200));
+  expect(forTwo).toBeGreaterThan(0);
+  expect(reads).toEqual({ spec: 2 * forTwo, record: 0 });
+});
+
 test('a PVC of etcd is denied during a burst, although it is not recorded yet', async () => {
   const { deleteOthers, deleteEtcdClaim, finish } = createScene();
   const [, outcome] = await finish(Promise.all([deleteOthers(50), deleteEtcdClaim(), deleteOthers(50)]));
