@@ -130,15 +130,18 @@ export function formatClaimComparison(bursts: All['claimBursts'], versions: Resu
       'Other PVCs not deleted',
       'Timeouts',
       'Time',
+      "API server's CPU per PVC",
+      "etcd-guard's CPU per PVC",
     ],
     bursts.flatMap((burst) =>
       VERSIONS.map((version) => {
-        const { protectedDeleted, unreviewed, othersLeft, timeouts, seconds } = burst[version];
+        const { protectedDeleted, unreviewed, othersLeft, timeouts, seconds, apiServerMs, guardMs } = burst[version];
         return [
           version === 'current' ? burst.title : '',
           versions[version],
           ...[burst.runs, protectedDeleted, unreviewed, othersLeft, timeouts].map((count) => formatDecimal(count)),
           formatSeconds(seconds * 1_000),
+          ...[apiServerMs, guardMs].map((ms) => `${formatDecimal(ms, 1)} ms`),
         ];
       }),
     ),

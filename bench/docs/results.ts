@@ -23,7 +23,15 @@ const run = z.object({
 const evictionCost = buildFigures('calls', 'processorMs');
 const burst = buildFigures('seconds', 'processorMs', 'failed');
 const comparedRuns = buildFigures('timeouts', 'seconds');
-const claimBurstRuns = buildFigures('protectedDeleted', 'unreviewed', 'othersLeft', 'timeouts', 'seconds');
+const claimBurstRuns = buildFigures(
+  'protectedDeleted',
+  'unreviewed',
+  'othersLeft',
+  'timeouts',
+  'seconds',
+  'apiServerMs',
+  'guardMs',
+);
 const growth = z.array(buildFigures('guards', 'idlePercent', 'idleMiB', 'afterLoadMiB'));
 
 const figuresSchema = z

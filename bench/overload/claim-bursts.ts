@@ -7,10 +7,11 @@ import { LATEST_RELEASE } from '../../test/harness/programs/releases.ts';
 import { Installation } from '../apiserver/installation.ts';
 import { Pod } from '../apiserver/pod.ts';
 import type { Bench } from '../bench.ts';
+import { readProcessorMs } from '../process-figures.ts';
 import type { PartResult } from '../result.ts';
 import { createClaim, createEtcd, forEachNumber } from '../tenants.ts';
 import { interleave, type Version } from '../versions.ts';
-import { reportClaimBursts, type ClaimBurstRun } from './claim-burst-report.ts';
+import { MANY_GUARDS, reportClaimBursts, type ClaimBurstRun } from './claim-burst-report.ts';
 import { sendDeletions } from './deletions.ts';
 import { restartAndSettle } from './fleet.ts';
 
@@ -21,6 +22,7 @@ const LATECOMER_MS = 1_000;
 interface ClaimBurst {
   readonly title: string;
   readonly namespace: string;
+  readonly guards?: ClaimBurstRun['guards'];
   /** The names of the StatefulSets. Neither the names nor the labels of their PVCs contain `etcd`. */
   readonly clusters: readonly string[];
   readonly otherClaims: readonly string[];
@@ -33,12 +35,13 @@ const BURSTS: readonly ClaimBurst[] = [
     clusters: ['kv'],
     otherClaims: listNames('cache', 1_000),
   },
-  {
-    title: '400 PVCs named etcd-backup-N, next to 11 EtcdGuards',
-    namespace: 'backups',
-    clusters: listNames('kv', 11),
+  ...[1, MANY_GUARDS].map((guards) => ({
+    title: `400 PVCs named etcd-backup-N, next to ${guards} ${guards === 1 ? 'EtcdGuard' : 'EtcdGuards'}`,
+    namespace: `backups-${guards}`,
+    guards,
+    clusters: listNames('kv', guards),
     otherClaims: listNames('etcd-backup', 400),
-  },
+  })),
 ];
 
 function listNames(prefix: string, count: number): readonly string[] {
@@ -69,7 +72,8 @@ async function measureVersion(bench: Bench, version: Version, millicores: number
       clusters += burst.clusters.length;
       await installation.waitUntilHealthy(clusters);
       await restartAndSettle(installation, program, clusters);
-      runs.push({ version, title: burst.title, ...(await sendBurst(installation, burst, millicores)) });
+      const { title, guards } = burst;
+      runs.push({ version, title, guards, ...(await sendBurst(installation, burst, millicores)) });
     }
     return runs;
   };
@@ -99,7 +103,11 @@ async function sendBurst(installation: Installation, burst: ClaimBurst, millicor
   const latecomers = [...protectedClaims.map(toDeletion), () => bystander.evict()].map(
     (send) => () => delay(LATECOMER_MS).then(send),
   );
+  const { api, replica } = installation;
+  const readCpuMs = () => Promise.all([readProcessorMs(api.process.pid), readProcessorMs(replica.process.pid)]);
+  const [apiServerBeforeMs, guardBeforeMs] = await readCpuMs();
   const sent = await sendDeletions(installation, [otherClaims.map(toDeletion), latecomers], millicores);
+  const [apiServerAfterMs, guardAfterMs] = await readCpuMs();
   const requests = sent.byCluster.flat();
   const answers = requests.flat();
   const kept = (await admin.list(claims)).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
@@ -111,5 +119,7 @@ async function sendBurst(installation: Installation, burst: ClaimBurst, millicor
     timeouts: sent.unreviewed + answers.filter(({ error }) => error?.message.includes('failed calling webhook')).length,
     retries: answers.length - requests.length,
     seconds: sent.seconds,
+    apiServerMs: (apiServerAfterMs - apiServerBeforeMs) / otherClaims.length,
+    guardMs: (guardAfterMs - guardBeforeMs) / otherClaims.length,
   };
 }

@@ -99,20 +99,29 @@ test('a burst of PVC deletions misses a target if one run of this checkout does'
     timeouts: 0,
     retries: 0,
     seconds: 5,
+    guards: 100,
+    apiServerMs: 20,
+    guardMs: 7,
   };
   const runs = [
     { ...run, version: 'current' },
     { ...run, version: 'current', othersLeft: 4 },
-    { ...run, version: 'released', protectedDeleted: 2, unreviewed: 7, timeouts: 9 },
-    { ...run, version: 'released', protectedDeleted: 1 },
+    { ...run, version: 'released', protectedDeleted: 2, unreviewed: 7, timeouts: 9, apiServerMs: 100 },
+    { ...run, version: 'released', protectedDeleted: 1, apiServerMs: 100 },
+    { ...run, version: 'current', title: 'Next to one', guards: 1, guardMs: 3 },
+    { ...run, version: 'released', title: 'Next to one', guards: 1 },
   ] as const;
   const { rows, figures } = reportClaimBursts(runs, 250);
   const saved = resultsSchema.parse(JSON.parse(JSON.stringify({ ...EMPTY, figures })));
-  expect(readPassage('pvc-comparison', saved)?.split('\n').slice(2)).toEqual([
-    '| A burst | 2.0.0 | 2 | 0 | 0 | 4 | 0 | 5.0 s |',
-    '| | 1.0.0 | 2 | 3 | 7 | 0 | 9 | 5.0 s |',
+  expect(readPassage('pvc-comparison', saved)?.split('\n').slice(2, 4)).toEqual([
+    '| A burst | 2.0.0 | 2 | 0 | 0 | 4 | 0 | 5.0 s | 20.0 ms | 7.0 ms |',
+    '| | 1.0.0 | 2 | 3 | 7 | 0 | 9 | 5.0 s | 100.0 ms | 7.0 ms |',
   ]);
-  expect(rows.map(({ met }) => met)).toEqual([true, true, false]);
+  expect(rows.slice(0, 3).map(({ met }) => met)).toEqual([true, true, false]);
+  expect(rows.slice(-2)).toMatchObject([
+    { figure: 20 / 100, met: null },
+    { figure: 7 / 3, met: false },
+  ]);
 });
 
 test.each([
