@@ -128,6 +128,6 @@ test('a scale-down to 0 on emptyDirs that was not reviewed leaves a quorum, unti
   expect(stderr).toContain('\n  kubectl scale statefulset db -n default --current-replicas=0 --replicas=3\n');
 
   const [suspend = ''] = /kubectl patch etcdguard .*/.exec(stderr) ?? [];
-  expect(await paste(suspend)).toMatchObject({ exitCode: 0 });
+  expect(await paste(suspend)).toMatchObject({ exitCode: 0, stderr: '' });
   await expect.poll(listPodUids, POLL).toEqual([]);
 });
