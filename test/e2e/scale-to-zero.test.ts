@@ -128,6 +128,7 @@ test('a scale-down to 0 on emptyDirs that was not reviewed leaves a quorum, unti
   expect(stderr).toContain('\n  kubectl scale statefulset db -n default --current-replicas=0 --replicas=3\n');
 
   const [suspend = ''] = /kubectl patch etcdguard .*/.exec(stderr) ?? [];
-  expect(await paste(suspend)).toMatchObject({ exitCode: 0, stderr: '' });
+  // The controller may retry by itself, and delete the pod between the two commands.
+  expect((await paste(suspend)).stderr).toMatch(/^$|^Error from server \(NotFound\): pods /);
   await expect.poll(listPodUids, POLL).toEqual([]);
 });
