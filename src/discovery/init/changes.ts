@@ -21,6 +21,19 @@ export function describeLabelChange({ object }: EtcdNamespace): readonly string[
   ];
 }
 
+/**
+ * Adds the defaults of the fields that auto-protect has set to other values. Auto-protect would remove those fields
+ * after the takeover, but it may have been turned off.
+ */
+export function withReleasedFields(proposed: Json, existing: ExistingGuard | undefined): Json {
+  if (existing === undefined || !isAutoMade(existing.object.metadata)) return proposed;
+  const [live, defaults] = [withDefaults(getPolicy(existing.object)), withDefaults({})];
+  const fields = listReleasedPolicyFields(existing.object).filter(
+    (field) => !(field in proposed) && !isDeepStrictEqual(live[field], defaults[field]),
+  );
+  return { ...proposed, ...Object.fromEntries(fields.map((field) => [field, defaults[field]])) };
+}
+
 /** Returns a note for each policy field of the existing EtcdGuard that has another value once `proposed` is applied. */
 export function describePolicyChanges(existing: ExistingGuard | undefined, proposed: Json): readonly string[] {
   if (existing === undefined) return [];

@@ -15,7 +15,7 @@ import type { OptionalReader } from '../optional-reader.ts';
 import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
 import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
 import { buildBudget, readDisruptionBudgets } from './budget.ts';
-import { describePolicyChanges, getKeptPolicy } from './changes.ts';
+import { describePolicyChanges, getKeptPolicy, withReleasedFields } from './changes.ts';
 import { buildGuardObjects } from './guard-objects.ts';
 import { proposePolicy } from './policy.ts';
 import type { EtcdNamespace, ExistingGuard } from './read-namespaces.ts';
@@ -76,7 +76,7 @@ export async function proposeProtection(
   const { connection, testResult } = discovered;
   const policy = await proposePolicy(cluster, testResult.kind === 'reached' ? testResult.voters : 0, reader);
   const { members, notes: secretNotes } = keepUserSecrets(connection.spec, existing);
-  const objects = buildGuardObjects(cluster, members, policy.spec);
+  const objects = buildGuardObjects(cluster, members, withReleasedFields(policy.spec, existing));
   const unreadTls = getUnreadTls(members, namespace);
   const notes = [
     ...connection.notes,
@@ -201,7 +201,7 @@ function describeExcludedNamespace({ name, object }: EtcdNamespace): string {
   const undo = isLabelled
     ? `; the namespace has the label now, so remove it: kubectl label namespace ${name} etcd-guard.io/protect-`
     : '';
-  return `${name} must not be protected: while etcd-guard does not answer, its pods could not be evicted or even deleted, and the cluster could not repair itself. Run this etcd in a namespace of its own${undo}`;
+  return `${name} must not be protected: while etcd-guard does not answer, many of its pods could not be evicted, and the cluster could not repair itself. Run this etcd in a namespace of its own${undo}`;
 }
 
 /**

@@ -175,7 +175,9 @@ describe('etcd-guard init', () => {
     const { out, err } = await run(new FakeKubernetes(...buildPods(PLAIN_FLAGS), labelled));
     const changes = err.match(/(?<=changes policy\.).*/g)?.map((text) => text.replace(' of EtcdGuard etcd', ''));
     expect(changes).toEqual(['unknown from Deny to AllowUntilSeen', ...released]);
-    expect(out).toBe(PROTECTION);
+    // Auto-protect may be off, so the manifest itself has to make each change.
+    expect(out.replace('    shutdown: Deny\n', '')).toBe(PROTECTION);
+    expect(out.includes('shutdown: Deny')).toBe(released.length > 0);
   });
 
   describe('for PVCs', () => {
@@ -197,7 +199,17 @@ describe('etcd-guard init', () => {
       const { out, err } = await run(new FakeKubernetes(pod, ...guards));
       const lines = err.split('\n').filter((line) => /deletion ?protection/i.test(line));
       expect(lines).toEqual(notes.map((note) => expect.stringMatching(note)));
-      expect(out).not.toContain('deletionProtection');
+      expect(out).not.toContain('deletionProtection: false');
+    });
+
+    test.each([
+      ["auto-protect's false", withField(false, writtenByAutoProtect(false)), true],
+      ["a user's false in auto-protect's EtcdGuard", withField(false, writtenByAutoProtect(true)), false],
+      ["a user's false", withField(false), false],
+      ["auto-protect's true", withField(true, writtenByAutoProtect(true)), false],
+    ])('prints deletionProtection: true over %s only if it promises that change', async (_, guards, isPrinted) => {
+      const { out } = await run(new FakeKubernetes(podObject('etcd-0', { spec: claimingSpec('etcd-0') }), ...guards));
+      expect(/deletionProtection: \w+/.exec(out)?.[0]).toBe(isPrinted ? 'deletionProtection: true' : undefined);
     });
   });
 

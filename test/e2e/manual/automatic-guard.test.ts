@@ -255,6 +255,7 @@ describe("init's manifests", () => {
       handOff: ['Evictions', 'Controllers', 'group:system:serviceaccounts'],
       quorum: 'Enforce',
       unknown: 'AllowUntilSeen',
+      shutdown: 'Deny',
     });
     expect(await follow('docs/operate/overrides.md:show-label')).toContain('etcd-guard.io/protect=enabled');
   });
