@@ -14,6 +14,7 @@ import {
   readOwnerLifecycle,
 } from '../kubernetes/members/stateful-set-lifecycle.ts';
 import type { OwnerReference } from '../objects/metadata.ts';
+import { getStatefulSetName } from '../pods/stateful-set-name.ts';
 
 type Snapshot = Pick<ClusterSnapshot, 'object' | 'guard' | 'api' | 'livePods'>;
 
@@ -33,11 +34,25 @@ export async function readDeletedOwnerCondition(snapshot: Snapshot): Promise<Con
   const orphans = (await Promise.all(checks)).flat();
   if (orphans.length === 0) return null;
   const names = orphans.map(({ name }) => name);
-  const waiting = orphans.some(({ ownerReferences = [] }) => ownerReferences.some(({ kind }) => kind === 'Pod'))
-    ? ' A scale-up waits as long as these PVCs belong to deleted pods.'
-    : '';
-  const message = `the owner of ${formatNames(names)} is deleted, and the garbage collector keeps trying to delete these PVCs.${waiting} To keep them, and let the owner's deletion finish, remove their owner references: \`${formatRemoveOwnersCommand(guard.namespace, names)}\`. To delete the data instead, see ${REMOVAL_PAGE}`;
+  const retries = listRetryCommands(
+    guard.namespace,
+    orphans.flatMap(({ ownerReferences = [] }) => ownerReferences),
+  );
+  const waiting = retries.length === 0 ? '' : ' A scale-up waits as long as these PVCs belong to deleted pods.';
+  const command = [formatRemoveOwnersCommand(guard.namespace, names), ...retries].join(' && ');
+  const message = `the owner of ${formatNames(names)} is deleted, and the garbage collector keeps trying to delete these PVCs.${waiting} To keep them, and let the owner's deletion finish, remove their owner references: \`${command}\`. To delete the data instead, see ${REMOVAL_PAGE}`;
   return buildFalseCondition('ClaimOwnerDeleted', message);
+}
+
+/**
+ * The StatefulSet controller creates no pod whose PVC belongs to an earlier pod. It doesn't watch PVCs, so it tries
+ * again only when the StatefulSet changes.
+ */
+function listRetryCommands(namespace: string, owners: readonly OwnerReference[]): readonly string[] {
+  const sets = new Set(owners.flatMap(({ kind, name }) => (kind === 'Pod' ? (getStatefulSetName(name) ?? []) : [])));
+  return [...sets].map(
+    (name) => `kubectl annotate statefulset ${name} -n ${namespace} --overwrite etcd-guard.io/retry="$(date +%s)"`,
+  );
 }
 
 /**

@@ -206,6 +206,8 @@ test('the status says why pods wait after a scale-down to 0 with whenScaled: Del
   const { snapshot } = await resolve();
   expect(snapshot && (await readDeletedOwnerCondition(snapshot))).toMatchObject({
     reason: 'ClaimOwnerDeleted',
-    message: expect.stringMatching(/A scale-up waits.*kubectl patch pvc data-etcd-0/),
+    message: expect.stringMatching(
+      /A scale-up waits.*kubectl patch pvc data-etcd-0 .* && kubectl annotate statefulset etcd /,
+    ),
   });
 });
