@@ -199,8 +199,13 @@ export function isClosedByName(scope: WebhookScope, { labels }: NamespaceLabels)
   return conditions.has(WAITS_FOR_GUARD) && !conditions.has(NEED_NOT_WAIT);
 }
 
+const OWN_NAMESPACE_MESSAGE =
+  "the API server does not ask etcd-guard about the pods of its own namespace, whatever its labels. Uninstalling etcd-guard also deletes the namespace etcd-guard, with etcd's PVCs: move this etcd to a namespace of its own";
+
 /** Returns why the webhook is not called in a namespace, or null if it is. */
 export function findNamespaceGap(scope: WebhookScope, namespace: NamespaceLabels): ProtectionGap | null {
+  // The webhooks exclude it. That must not depend on reading their configuration, which may be forbidden.
+  if (namespace.name === 'etcd-guard') return { reason: 'NamespaceNotLabelled', message: OWN_NAMESPACE_MESSAGE };
   const { configuration } = scope;
   const podWebhooks = getPodDeleteWebhooks(scope);
   if (podWebhooks.length === 0) {

@@ -4,6 +4,7 @@ import {
   LOOKS_LIKE_ETCD,
   filtersForEtcdPods,
   parseWebhookScope,
+  readWebhookScope,
   findNamespaceGap,
 } from '../../../src/kubernetes/guards/protection.ts';
 import { ApiError, type KubernetesObject } from '../../../src/kubernetes/api/api.ts';
@@ -45,6 +46,14 @@ describe('a namespace', () => {
     ],
   ])('with the labels %j, under the shipped webhook, has the gap: %s', (labels, message) => {
     expect(explainUnprotected(asShipped, labels)).toBe(message);
+  });
+
+  test("that is etcd-guard's own is told of the uninstall, even if the webhooks can't be read", async () => {
+    const forbidden = { get: () => Promise.reject(new ApiError('forbidden', 'no')) };
+    const scope = await readWebhookScope(forbidden, 'etcd-guard');
+    const gap = findNamespaceGap(scope, { name: 'etcd-guard', labels: { 'etcd-guard.io/protect': 'enabled' } });
+    expect(gap?.message).toMatch(/Uninstalling etcd-guard also deletes the namespace etcd-guard/);
+    expect(gap?.message).not.toContain('kubectl label');
   });
 
   test.each([
