@@ -34,7 +34,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   LabelRestored: [
     'changed',
-    'The label `etcd-guard.io/protect` was removed from the namespace, and auto-protect has put it back.',
+    'The namespace has an EtcdGuard, but its label `etcd-guard.io/protect` was removed or never set. Auto-protect has set it to `auto`.',
     'If a tool removes the label at each sync, add `etcd-guard.io/protect: auto` to the namespace in Git. To opt out, set the label to `disabled`.',
   ],
   OptedOut: [
@@ -95,7 +95,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   LabelRemoved: [
     NOT_PROTECTED,
-    "The namespace's label has an unknown value, or the label was removed and auto-protect could not restore it. Something keeps removing the label, or denies the change.",
+    "The namespace's label has an unknown value, or the label is missing and auto-protect could not set it. Something keeps removing the label, or denies the change.",
     'Set `etcd-guard.io/protect` to `auto` or `disabled`, in Git if the namespace comes from there.',
   ],
   TooManyGuards: [

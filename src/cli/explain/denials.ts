@@ -11,6 +11,9 @@ import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, REMOVED_MEMBER_STEPS, SEE_REPLA
  */
 export type DenialCase = readonly [heading: string, cause: string, ...next: string[]];
 
+const NEW_TEMPLATE_STEP =
+  "If a new pod template fixes the problem, the rollout may be blocked before it reaches MEMBER, because it starts at the highest ordinal. Deleting MEMBER's pod alone can bring the old template back. Run the commands that the denial of `kubectl delete pod POD -n NS --dry-run=server` prints, which set `partition: 0` first where that is needed. It prints none if MEMBER's data would be lost with its pod.";
+
 /** The kinds of denial by reason, in the order of docs/operate/refused.md. */
 export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<DenialReason, readonly DenialCase[]>> = {
   LeaderProtected: [
@@ -48,6 +51,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       "Another member is down, or etcd-guard can't reach it.",
       "Check that member's pod, node and network: `kubectl describe pod MEMBER -n NS`. The pod of MEMBER can be deleted while the other members are healthy.",
       LOST_NODE_STEP,
+      NEW_TEMPLATE_STEP,
     ],
     [
       '… MEMBER is down',
@@ -57,7 +61,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'If the container has exited, find out why: `kubectl logs MEMBER -n NS`.',
       'If the container has not started, it has no log. Find out why: `kubectl describe pod MEMBER -n NS`.',
       "If the container's command only idles, as in a chart's diagnostic mode, restore etcd's command in the pod template.",
-      "If a new pod template fixes the problem, delete that member's pod yourself. A rollout starts at the highest ordinal, and may be blocked before it reaches that pod.",
+      NEW_TEMPLATE_STEP,
       `On a working node, replace the member (${SEE_REPLACEMENT_STEPS}) only if the log says that it can't rejoin: its data is lost or damaged, or it was removed from the cluster.`,
     ],
     [
@@ -65,6 +69,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       "Another member responds, but it lags, has a CORRUPT alarm, disagrees with the other members, or rejects etcd-guard's requests.",
       `Lag resolves by itself. For the other causes: \`${formatGuardCommand('status -n NS')}\`.`,
       `If the member keeps listing members that the others don't list, as can happen after an upgrade to etcd 3.6, replace it (${SEE_REPLACEMENT_STEPS}).`,
+      NEW_TEMPLATE_STEP,
     ],
     [
       '… only some members serve TLS',
@@ -127,6 +132,12 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'The message may also say "would leave … too few voters". The change would remove more pods than the cluster can spare. The change scales or deletes the StatefulSet, changes its start ordinal, or sets a new pod template with updateStrategy Recreate.',
       'To scale down, remove the members from etcd first. To keep the pods of a StatefulSet that you delete, add --cascade=orphan. To replace the pods one at a time, set updateStrategy to RollingUpdate.',
       `To stop etcd, suspend its EtcdGuard, then retry. Data on emptyDirs is then lost, and so are PVCs that the StatefulSet's retention policy deletes: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
+    ],
+    [
+      'StatefulSet NAME is scaled to 0, but the data of POD would be lost',
+      'The scale-down passed without a review, for example while etcd-guard was down. It would lose the data, so etcd-guard keeps the leader and a quorum of the pods. The reason can also be LeaderProtected.',
+      `To keep the data, scale up again with the command in the message. A member whose pod was deleted comes back empty, and may have to be replaced (${SEE_REPLACEMENT_STEPS}).`,
+      `Don't suspend the EtcdGuard unless you mean to lose the data. ${SUSPEND_WARNING}.`,
     ],
   ],
   QuorumLost: [
@@ -218,9 +229,9 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'You can stop etcd, but to delete its data you have to turn deletion protection off first (docs/protect/deletion-protection.md).',
       'If the message says that the member was healthy at the last check, and the member has just failed or been removed, retry for a minute.',
       'If you deleted etcd by mistake, apply its manifests again. It restarts with the data on its PVCs.',
-      'If you mean to delete the data: `kubectl patch etcdguard NAME -n NS --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\'`, then retry. Turn deletion protection on again if you keep this cluster.',
+      'If you mean to delete the data: `kubectl patch etcdguard NAME -n NS --type=merge -p \'{"spec":{"policy":{"deletionProtection":false}}}\'`, then retry. Turn deletion protection on again if you keep this cluster. The PVCs of a running etcd cluster also need spec.suspend: true, which the command in the denial sets.',
       'If Argo CD or Flux manages the EtcdGuard, set deletionProtection: false in Git instead. Let that commit sync, and delete etcd in a later commit.',
-      "If `kubectl patch` is Forbidden, you need the ClusterRole etcd-guard-edit, which a namespace's admin does not have (docs/operate/security.md#roles-for-people).",
+      "If `kubectl patch` is Forbidden, as it is for a namespace's admin, use break-glass instead (docs/operate/remove-etcd.md#if-you-may-not-change-the-etcdguard).",
     ],
   ],
   Locked: [
