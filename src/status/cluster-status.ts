@@ -114,7 +114,10 @@ export function formatHealthyVoters({ voters, healthyVoters }: DisplayedStatus):
 /** The members' answers in one round, and the pods that etcd-guard queried. */
 interface ObservedCluster extends RoundResult {
   readonly guard?: Guard;
-  readonly pods: readonly Pick<PodFacts, 'ready' | 'servesTls' | 'name' | 'dataAtRisk' | 'dataRecord' | 'setup'>[];
+  readonly pods: readonly Pick<
+    PodFacts,
+    'ready' | 'servesTls' | 'name' | 'dataAtRisk' | 'isClaimUnread' | 'dataRecord' | 'setup'
+  >[];
   /** The guard's selector in `kubectl get -l` syntax, if it has one. */
   readonly selector?: string | null;
   readonly placement?: Placement | undefined;
@@ -248,6 +251,7 @@ export function withTransitionTimes(
  * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy. ServiceFound follows NoLeader and
  *   LeaderUnclear, so that it does not hide a lost quorum.
  * - ReplacementFinished precedes Healthy too, because a replacement explains an unhealthy or a missing voter.
+ * - ClaimNotRead follows Healthy, because it says nothing about etcd.
  * - OverridesEnded follows the problems of etcd's health, for whose repair an override is usually set.
  * - TooFewVoters and the entries after it are last, because they may stay for good and would hide what follows them.
  */
@@ -265,6 +269,7 @@ const SEVERITY_ORDER: readonly string[] = [
   'ServiceFound',
   'ReplacementFinished',
   'Healthy',
+  'ClaimNotRead',
   'Resilient',
   'OverridesEnded',
   'TooFewVoters',

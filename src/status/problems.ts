@@ -2,7 +2,7 @@ import { toSentence } from '../text/sentence.ts';
 
 /**
  * Conditions for problems that neither the status columns nor the members' health show. Each condition is in the status
- * only while it is False.
+ * only while it is not True.
  */
 const PROBLEM_CONDITIONS: ReadonlySet<string> = new Set([
   'DataKept',

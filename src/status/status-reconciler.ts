@@ -443,7 +443,8 @@ function toClusterMetrics(
     reservations: cluster.reservations.length,
     pods: cluster.pods.length,
     suspended: cluster.guard.suspended === true,
-    podsLosingData: cluster.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined).length,
+    podsLosingData: cluster.pods.filter(({ dataAtRisk, isClaimUnread }) => dataAtRisk !== undefined && !isClaimUnread)
+      .length,
     hasVolumesOfAnotherCluster: status.conditions.some(({ reason }) => reason === 'VolumesOfAnotherCluster'),
     inForce: !status.conditions.some((condition) => condition.type === 'InForce' && condition.status === 'False'),
     conditionsNotTrue: status.conditions

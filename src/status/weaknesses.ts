@@ -22,6 +22,7 @@ import { listPodsWithoutMember } from '../decision/messages/pod-without-member.t
 interface Weakness {
   readonly reason:
     | 'ClaimTerminating'
+    | 'ClaimNotRead'
     | 'TooFewVoters'
     | 'VotersLost'
     | 'LearnerNotInSync'
@@ -39,7 +40,7 @@ interface Weakness {
  */
 export function findWeaknesses(
   view: ClusterView,
-  pods: readonly Pick<PodFacts, 'name' | 'setup'>[],
+  pods: readonly Pick<PodFacts, 'name' | 'isClaimUnread' | 'setup'>[],
   placement: Placement = { pods: [], nodes: [] },
 ): readonly Weakness[] {
   if (view.memberListState !== 'agreed') return [];
@@ -47,7 +48,7 @@ export function findWeaknesses(
   const ofMembers = [...checkTooFewVoters(view, pods), ...checkVotersLost(view), ...learners.map(toLearnerWeakness)];
   const ofPlacement = checkPlacement(view, placement);
   return [
-    ...checkDataAtRisk(view),
+    ...checkDataAtRisk(view, pods),
     // To lose the only copy of the data is worse than to stop.
     ...(view.voters === 1 ? [...ofPlacement, ...ofMembers] : [...ofMembers, ...ofPlacement]),
   ];
@@ -77,11 +78,20 @@ function checkPlacement({ members, voters }: ClusterView, placement: Placement):
   return candidates.flatMap(({ reason, sentence }) => (sentence === null ? [] : { reason, sentence }));
 }
 
-function checkDataAtRisk(view: ClusterView): readonly Weakness[] {
+function checkDataAtRisk(
+  view: ClusterView,
+  pods: readonly Pick<PodFacts, 'name' | 'isClaimUnread'>[],
+): readonly Weakness[] {
   const { losingData } = findRemainingVoters(view);
   const keepingCount = view.voters - losingData.length;
   if (losingData.length === 0 || keepingCount > getQuorumSize(view.expectedVoters)) return [];
-  const sentence = `etcd can spare no voter while the data of ${formatNames(losingData.map(getMemberName))} is about to be deleted: ${formatGuardCommand('explain ClaimTerminating')}`;
+  const unreadPods = new Set(pods.filter(({ isClaimUnread }) => isClaimUnread).map(({ name }) => name));
+  const known = losingData.filter((member) => !member.pods.some((pod) => unreadPods.has(pod)));
+  if (known.length === 0) {
+    const sentence = `no voter can be deleted while the PVCs of ${formatNames(losingData.map(getMemberName))} can't be read`;
+    return [{ reason: 'ClaimNotRead', sentence }];
+  }
+  const sentence = `etcd can spare no voter while the data of ${formatNames(known.map(getMemberName))} is about to be deleted: ${formatGuardCommand('explain ClaimTerminating')}`;
   return [{ reason: 'ClaimTerminating', sentence }];
 }
 

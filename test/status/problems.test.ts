@@ -555,6 +555,25 @@ describe('PVCs', () => {
     });
   });
 
+  test.each(['forbidden', 'timeout'] as const)("that can't be read (%s) are reported as just that", async (code) => {
+    failReads('persistentvolumeclaims', code);
+    await advance(INTERVAL_MS);
+    expect(getStatus()).toMatchObject({ reason: 'ClaimNotRead', health: '3/3', disruptionsAllowed: 0 });
+    expect(findCondition('DataKept')).toMatchObject({ status: 'Unknown', reason: 'ClaimNotRead' });
+    expect(findCondition('Resilient')).toMatchObject({ status: 'False', reason: 'ClaimNotRead' });
+    const notes = await readNotes();
+    expect(notes).toContain("can't read the PVCs of etcd-0, etcd-1, etcd-2");
+    expect(notes + JSON.stringify(getStatus())).not.toMatch(/replace|lose|ClaimTerminating|about to be deleted/i);
+    expect((await metrics.renderExposition('')).body).toMatch(/^etcdguard_members_losing_data{.*} 0$/m);
+  });
+
+  test("that can't be read don't hide that etcd has lost a member", async () => {
+    failReads('persistentvolumeclaims', 'forbidden');
+    etcd.stop('etcd-2');
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBe('NotAllVotersHealthy');
+  });
+
   test("that can't be read are still listed under deletion protection", async () => {
     failReads('persistentvolumeclaims', 'timeout');
     await advance(INTERVAL_MS);

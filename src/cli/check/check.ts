@@ -86,13 +86,15 @@ export function explainQuorum(pod: string, view: ClusterView | null): readonly s
     .filter(({ health }) => health !== 'Healthy')
     .map((member) => `${formatMemberName(member)} (${toSingleLine(describeHealthProblem(member))})`);
   const { losingData } = findRemainingVoters(view);
-  const losingDataNames = formatNames(losingData.map(formatMemberName).sort(compareNames), MAX_NAMES);
+  const uncounted = losingData.map((member) => `${formatMemberName(member)} (${member.dataAtRisk})`).sort(compareNames);
   return [
     `leader: ${describeLeader(view)}`,
     `voters: ${view.voters}, so the quorum is ${view.quorum}${describeExpectedVoters(view)}`,
     `healthy now: ${healthy.length}${healthy.length === 0 ? '' : ` (${formatNames(healthy.map(formatMemberName), MAX_NAMES)})`}`,
     ...(unhealthy.length === 0 ? [] : [`not healthy: ${formatNames(unhealthy, MAX_NAMES)}`]),
-    ...(losingData.length === 0 ? [] : [`not counted, as their PVCs are being deleted: ${losingDataNames}`]),
+    ...(uncounted.length === 0
+      ? []
+      : [`not counted, because of where their data is: ${formatNames(uncounted, MAX_NAMES)}`]),
     describeRemoval(pod, view),
   ];
 }

@@ -44,7 +44,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'the garbage collector is waiting to delete PVCs with data',
     "The StatefulSet, pod or custom resource that owns these PVCs was deleted. The garbage collector keeps retrying, and deletes the PVCs as soon as nothing denies that. Members that use these PVCs again don't count towards the quorum when etcd-guard checks a deletion.",
     "To keep the PVCs, remove their owner references with the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
-    'After a scale-down with whenScaled: Delete, the StatefulSet recreates their pods only once you have done that.',
+    'After a scale-down with whenScaled: Delete, the StatefulSet recreates their pods only once you have run that command.',
     'A new etcd cluster of the same name can start on these PVCs, with the old data. To delete the data, stop etcd and turn deletion protection off (docs/operate/remove-etcd.md).',
   ],
   RestoreUnfinished: [
@@ -69,6 +69,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'nothing is protected',
     "The namespace lacks the label etcd-guard.io/protect with the value enabled or auto, so the API server does not call etcd-guard for it. The other columns still show etcd's health, and how many members it could spare.",
     "Run the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
+    'In the namespace etcd-guard, the label has no effect, and uninstalling etcd-guard deletes that namespace. Move etcd to a namespace of its own.',
   ],
   WebhookNotRegistered: [
     'nothing is protected',
@@ -225,6 +226,12 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     LOST_NODE_STEP,
     "If a member's container has exited, read its log: `kubectl logs POD -n NS`.",
     `On a working node, replace a member only if it can't rejoin, as when its data is damaged or lost (${SEE_REPLACEMENT_STEPS}).`,
+  ],
+  ClaimNotRead: [
+    'fewer pods can be deleted, or none',
+    "etcd-guard can't read the PVCs of these members, or the StatefulSet that owns those PVCs. etcd and its data may be fine. Until etcd-guard can tell that the PVCs stay, these members don't count towards the quorum when it checks a deletion.",
+    'Check its permission: `kubectl auth can-i get pvc -n NS --as=system:serviceaccount:etcd-guard:etcd-guard`, and the same for statefulsets.',
+    "If you manage etcd-guard's ClusterRole separately, apply the one of this version. Otherwise check whether the API server is overloaded.",
   ],
   TooFewVoters: [
     'deleting a pod stops etcd, and is allowed only with quorum: Warn',

@@ -23,7 +23,7 @@ describe('the quorum arithmetic of a verdict', () => {
   test('leaves out members that are losing their data, as the verdict does', () => {
     expect(formatLines('delete voters=(a*,b,c) losing=(c) target=b', 'b').slice(2)).toEqual([
       'healthy now: 3 (a, b, c)',
-      'not counted, as their PVCs are being deleted: c',
+      'not counted, because of where their data is: c (on its PVC, which is being deleted)',
       'without b: 1 < 2, so the quorum is lost',
     ]);
     expect(formatLines('delete voters=(a*,b,c) losing=(c) target=c', 'c').at(-1)).toBe(
