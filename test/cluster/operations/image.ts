@@ -26,9 +26,11 @@ export function toKustomizeImages(image: Image | undefined): object[] {
   return [{ name: 'etcd-guard', newName: repository, [kind === 'tag' ? 'newTag' : 'digest']: version }];
 }
 
-/** Puts a `helm` in the PATH that installs this image, so that the commands of the docs need no change. */
-export async function addHelm(image: Image | undefined): Promise<void> {
+/** Puts a `helm` in the PATH whose subcommands set this image, so that the commands of the docs need no change. */
+export async function addHelm(image: Image | undefined, subcommands = ['install', 'upgrade']): Promise<void> {
   const values = image && quote(`image.repository=${image.repository},image.${image.kind}=${image.version}`);
-  const setImage = values ? `case "$1" in install | upgrade) set -- "$@" --set-string ${values} ;; esac\n` : '';
+  const setImage = values
+    ? `case "$1" in ${subcommands.join(' | ')}) set -- "$@" --set-string ${values} ;; esac\n`
+    : '';
   addToPath('helm', `${setImage}exec ${quote(await findProgram('helm'))} "$@"`);
 }

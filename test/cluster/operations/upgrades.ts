@@ -24,7 +24,8 @@ async function plan(args: string[]): Promise<Plan> {
   const chosen = choose(UPGRADES, positionals);
   const image = parseImage(values.image);
   await pinContext(values.context);
-  await addHelm(image);
+  // The installation is the release's, with its own image.
+  await addHelm(image, ['upgrade']);
   const cluster = await Cluster.connect();
   await requireUnusedCluster(cluster);
   const runner = await Runner.create(cluster, await inspectPlatform(cluster, image), { keep: false });

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import packageJson from '../../../../package.json' with { type: 'json' };
 import { readBlock } from '../../../harness/docs/blocks.ts';
 import { unpackEarlierTree } from '../../../harness/programs/earlier-program.ts';
-import { LATEST_RELEASE } from '../../../harness/programs/releases.ts';
-import { findProgram } from '../../driver/context.ts';
+import { LATEST_RELEASE, LATEST_VERSION } from '../../../harness/programs/releases.ts';
 import { Etcd } from '../../driver/etcd.ts';
 import { writeKustomization } from '../../driver/kustomization.ts';
 import { kubectl, ROOT, run } from '../../driver/programs.ts';
@@ -24,14 +24,19 @@ const OLD_VALUES = [
   'autoProtect.failurePolicy=Fail',
 ];
 
+async function expectVersion(version: string): Promise<void> {
+  const printed = await kubectl('exec', '-n', 'etcd-guard', 'deploy/etcd-guard', '--', 'etcd-guard', '--version');
+  assert.ok(printed.includes(`etcd-guard ${version}`), `${version} does not run: ${printed}`);
+}
+
 function installLatestRelease(values: readonly string[]): Installation {
   return async (stage) => {
     const checkout = join(getScope().directory, 'latest');
     mkdirSync(checkout);
     await unpackEarlierTree(LATEST_RELEASE, 'deploy/chart', checkout);
-    // The `helm` in the PATH would set this checkout's image.
     const words = ['install', 'etcd-guard', join(checkout, 'deploy/chart'), '-n', 'etcd-guard', '--create-namespace'];
-    await run(await findProgram('helm'), [...words, '--wait', ...values.map((value) => `--set=${value}`)]);
+    await run('helm', [...words, '--wait', ...values.map((value) => `--set=${value}`)]);
+    await expectVersion(LATEST_VERSION);
     await kubectl('apply', '-k', 'deploy/etcd');
     await stage.etcd.admitApiServer();
     await awaitProtected(stage);
@@ -84,11 +89,13 @@ async function upgradeAndRollBack(stage: Stage, policy: string): Promise<string>
     summaries.push(await underReviews(found, () => replaceReplicas(stage, terminal, step)));
   };
   summaries.push(await underReviews(stage, upgrade));
+  await expectVersion(packageJson.version);
   for (const one of [stage, found]) await expectProtected(one);
 
   // The release's webhooks for `auto` come back without a caBundle, so calls to them fail until a replica has written it.
   const rollback = readBlock('docs/install/upgrading.md:helm-rollback', { REVISION: '1' });
   summaries.push(await underReviews(stage, () => replaceReplicas(stage, terminal, rollback)));
+  await expectVersion(LATEST_VERSION);
   for (const one of [stage, found]) await expectProtected(one);
   return [...summaries, ...(await Promise.all(writers.map((writer) => writer.finish())))].join('; ');
 }
