@@ -46,6 +46,7 @@ const OLDEST = [
   'installation',
   'locks',
   'other-names',
+  'outage-requests',
   'webhook',
 ].map((name) => `test/e2e/${name}.test.ts`);
 

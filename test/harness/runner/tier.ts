@@ -76,6 +76,7 @@ const NIGHTLY_FILES = new Set(
     'e2e/manual/own-guard',
     'e2e/manual/password',
     'e2e/manual/releases',
+    'e2e/manual/remove-data',
     'e2e/manual/root-certificate',
   ].map((name) => `test/${name}.test.ts`),
 );
