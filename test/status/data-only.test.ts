@@ -1,96 +1,10 @@
-// What the conditions, the commands and the status page say about an EtcdGuard that keeps only the data.
+// What the conditions and the commands say about an EtcdGuard that keeps only the data.
 import { describe, expect, test } from 'vitest';
-import { renderGuardCard } from '../../src/addons/page/guard-card.ts';
 import { checkNode } from '../../src/cli/check/check-nodes.ts';
 import { dryRunByName, toCheckResult } from '../../src/cli/check/dry-run.ts';
-import type { CommandApi, GuardAccess } from '../../src/cli/guards/access.ts';
-import { formatStatusTables } from '../../src/cli/status/output.ts';
-import { readStatusReport } from '../../src/cli/status/read-report.ts';
-import type { DryRunAnswer } from '../../src/kubernetes/api/dry-run.ts';
-import { AUTO_MADE_LABELS, DISCOVERED_ANNOTATION } from '../../src/kubernetes/guards/auto-made.ts';
-import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
-import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.ts';
-import { discoverWebhookScope } from '../../src/kubernetes/guards/protection.ts';
-import { readProtection } from '../../src/kubernetes/guards/unprotected-pods.ts';
-import { parsePodSnapshot } from '../../src/pods/pod.ts';
 import { readDeletedOwnerCondition } from '../../src/status/deleted-owners.ts';
-import { readUnprotectedClaims } from '../../src/status/deletion-protection.ts';
-import { buildGuardSnapshot } from '../../src/status/guard-snapshot.ts';
-import { withMode } from '../../src/status/mode.ts';
-import { observe } from '../../src/status/observation.ts';
-import { toCachedGuard } from '../../src/status/watched-guards.ts';
-import { FakeEtcd } from '../fakes/etcd.ts';
-import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
-import {
-  claimingSpec,
-  claimObject,
-  guardObject,
-  namespaceObject,
-  podObject,
-  webhookObject,
-} from '../fakes/kubernetes-objects.ts';
-
-const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
-const RECORDS = Object.fromEntries(PODS.map((pod) => [`uid-of-data-${pod}`, { pod, claim: `data-${pod}` }]));
-const BOTH_HALVES = 'keeps only the data, and does not protect the leader or the quorum';
-const CLAIMS_KEPT_DATA = /keeps only|protection keeps|keeps the/;
-const LABELLED = { 'etcd-guard.io/protect': 'enabled' };
-
-function setUp({ volumes = RECORDS, namespaceLabels = {}, dataOnly = true } = {}) {
-  const guard = guardObject({ spec: { policy: { unknown: 'AllowUntilSeen', deletionProtection: true } } });
-  const annotations = { [DISCOVERED_ANNOTATION]: JSON.stringify({ dataOnly }) };
-  const kubernetes = new FakeKubernetes(
-    namespaceObject('default', namespaceLabels),
-    webhookObject(),
-    { ...guard, metadata: { ...guard.metadata, labels: AUTO_MADE_LABELS, annotations }, status: { volumes } },
-    ...PODS.flatMap((pod) => [podObject(pod, { spec: claimingSpec(pod) }), claimObject(`data-${pod}`)]),
-  );
-  const etcd = new FakeEtcd(PODS);
-  const reader = new ClusterReader({ api: kubernetes, connect: () => etcd, nowMs: Date.now, onView: () => undefined });
-  const server: { answer: DryRunAnswer } = { answer: { kind: 'allowed', reason: null, warnings: [] } };
-  const api: CommandApi = {
-    get: kubernetes.get.bind(kubernetes),
-    list: kubernetes.list.bind(kubernetes),
-    dryRun: () => Promise.resolve(server.answer),
-    failFast: () => undefined,
-    logIn: () => Promise.resolve(),
-    isLoggingIn: () => false,
-  };
-  const resolve = () => reader.resolve(kubernetes.at('EtcdGuard', 'etcd'), () => 10_000);
-  const readSnapshot = async () => {
-    const resolved = await resolve();
-    const other = kubernetes.find('EtcdGuard', 'mine');
-    return buildGuardSnapshot({
-      ...resolved,
-      ...(await readProtection(api, 'default', discoverWebhookScope(api), [])),
-      namespaceGuards: other === null ? [] : [toCachedGuard(other)],
-      unprotectedClaims: await readUnprotectedClaims(resolved),
-    });
-  };
-  const guards: GuardAccess = {
-    namespace: 'default',
-    api,
-    source: new KubernetesSource(reader),
-    find: async () => [await readSnapshot()],
-    readPod: (name) => Promise.resolve(parsePodSnapshot(kubernetes.at('Pod', name))),
-    recordEvent: () => Promise.resolve(null),
-    close: () => undefined,
-  };
-  const readObservation = async () => observe(await readSnapshot(), guards);
-  const readStatus = async (via: 'auto' | 'direct' | 'webhook' = 'auto') => {
-    // `--via=webhook` shows the conditions that etcd-guard has stored.
-    const { conditions } = (await readObservation()).status;
-    kubernetes.merge('EtcdGuard', 'etcd', { status: { conditions } });
-    const report = await readStatusReport(guards, { name: 'etcd', namespace: null, via });
-    return { ...report.guards[0], text: formatStatusTables(report) };
-  };
-  return { kubernetes, etcd, server, guards, resolve, readStatus, readObservation };
-}
-
-function renderCard(observation: Awaited<ReturnType<typeof observe>>): string {
-  const guard = { namespace: 'default', name: 'etcd', overallHealth: 'unknown' } as const;
-  return renderGuardCard(guard, { observation, failure: null, atMs: 0 }).toString();
-}
+import { claimObject, guardObject } from '../fakes/kubernetes-objects.ts';
+import { BOTH_HALVES, CLAIMS_KEPT_DATA, LABELLED, PODS, RECORDS, setUp } from './data-only-guard.ts';
 
 describe.each([
   ['without the label', {}],
@@ -142,13 +56,6 @@ describe.each([
       ...PODS.map(() => 'NotGuarded'),
     ]);
   });
-
-  test('the status page says both', async () => {
-    const card = renderCard(await setUp({ namespaceLabels }).readObservation());
-    expect(card).toContain(BOTH_HALVES);
-    expect(card).toContain('Deletion protection keeps data-etcd-0');
-    expect(card).not.toMatch(/kubectl label|No EtcdGuard selects/);
-  });
 });
 
 test('check reports a denial of the API server, as while etcd-guard is down in a labelled namespace', async () => {
@@ -165,7 +72,7 @@ describe('nothing says that the data is kept', () => {
     expect(text).toMatch(/no PVC has deletion protection.*CRD/s);
     const request = { guards, via: 'auto', operation: 'delete', printNote: () => undefined } as const;
     const observation = await readObservation();
-    const others = [observation.status, await dryRunByName('etcd-0', request), renderCard(observation)];
+    const others = [observation.status, await dryRunByName('etcd-0', request)];
     expect(text + JSON.stringify(others)).not.toMatch(CLAIMS_KEPT_DATA);
   });
 
@@ -173,12 +80,6 @@ describe('nothing says that the data is kept', () => {
     const { kubernetes, readStatus } = setUp();
     for (const pod of PODS) kubernetes.put(claimObject(`data-${pod}`, { terminating: true }));
     expect((await readStatus()).text).not.toMatch(CLAIMS_KEPT_DATA);
-  });
-
-  test('in audit mode, except of what enforcing would do', async () => {
-    const observation = await setUp().readObservation();
-    const card = renderCard({ ...observation, status: withMode(observation.status, 'audit') });
-    expect(card).toContain('Not enforced in audit mode. When enforcing: etcd-guard has no credentials');
   });
 });
 
