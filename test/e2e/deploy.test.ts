@@ -19,7 +19,7 @@ import {
 import { workload } from '../deploy/pods.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { NO_SERVICE_ADDRESSES, startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { findFreePort } from '../harness/network/loopback.ts';
 import { ManagedProcess } from '../harness/processes/managed-process.ts';
 import { casesOnce, describeOnce } from '../harness/runner/once.ts';
@@ -31,7 +31,7 @@ const UNINSTALL = join(ROOT, 'scripts/uninstall.sh');
 const AS_GUARD = '--as=system:serviceaccount:etcd-guard:etcd-guard';
 /** What the API server says when a webhook that must answer does not. */
 const NO_ANSWER = 'failed calling webhook "pods.etcd-guard.io"';
-/** The timeout of one stage. The API server waits 10 s for a webhook. */
+/** The timeout of one stage. */
 const STAGE_MS = 240_000;
 
 const itemsSchema = z.object({
@@ -271,7 +271,10 @@ describe('on a real API server', () => {
   const etcd = join(DEPLOY, 'etcd');
 
   beforeAll(async () => {
-    [api, directory] = await Promise.all([startKubeApiserver(), createTemporaryDirectory('deploy')]);
+    [api, directory] = await Promise.all([
+      startKubeApiserver({ args: NO_SERVICE_ADDRESSES }),
+      createTemporaryDirectory('deploy'),
+    ]);
     await api.startControllerManager([
       'namespace',
       'deployment',
@@ -343,13 +346,15 @@ describe('on a real API server', () => {
     });
   }
 
-  async function deletePod(): Promise<CommandResult> {
-    return api.kubectl('delete', 'pod', '-n', 'etcd', 'etcd-0', '--wait=false');
+  /** A deletion would pass without etcd-guard, because the pod has no node. */
+  async function evictPod(): Promise<CommandResult> {
+    const path = '/api/v1/namespaces/etcd/pods/etcd-0/eviction';
+    return api.kubectlWith(JSON.stringify({ metadata: { name: 'etcd-0' } }), 'create', `--raw=${path}`, '-f', '-');
   }
 
   /** A deleted webhook configuration is called for a moment longer. */
-  async function waitUntilDeletable(): Promise<void> {
-    await until('etcd-0 can be deleted', async () => (await deletePod()).exitCode === 0, {
+  async function waitUntilEvictable(): Promise<void> {
+    await until('etcd-0 can be evicted', async () => (await evictPod()).exitCode === 0, {
       timeoutMs: 60_000,
     });
   }
@@ -508,24 +513,15 @@ describe('on a real API server', () => {
   });
 
   test(
-    'the deletion of the namespace etcd finishes once the webhook configuration is deleted',
+    'the deletion of the namespace etcd finishes without etcd-guard',
     async () => {
       await runOrFail('delete', '-k', etcd, '--wait=false');
-      await until(
-        'the namespace says what it waits for',
-        async () =>
-          (await runOrFail('get', 'namespace', 'etcd', '-o', 'json')).includes(NO_ANSWER.replaceAll('"', '\\"')),
-        { timeoutMs: 60_000 },
-      );
-      // The way out: delete the webhook configuration, and apply it again when etcd-guard is back.
-      await runOrFail('delete', 'validatingwebhookconfiguration', 'etcd-guard');
       await until(
         'the namespace is gone',
         async () => (await api.kubectl('get', 'namespace', 'etcd')).stderr.includes('NotFound'),
         { timeoutMs: 120_000 },
       );
       expect(await runOrFail('get', 'pods', '-A', '-o', 'name')).not.toContain('etcd-0');
-      await runOrFail('apply', '-k', webhook);
     },
     STAGE_MS,
   );
@@ -535,10 +531,10 @@ describe('on a real API server', () => {
     async () => {
       await install();
       await waitForEtcdPods();
-      expect((await deletePod()).stderr).toContain(NO_ANSWER);
+      expect((await evictPod()).stderr).toContain(NO_ANSWER);
       await runOrFail('delete', '-k', webhook, '--timeout=120s');
       expect((await api.kubectl('get', 'namespace', 'etcd-guard')).stderr).toContain('NotFound');
-      await waitUntilDeletable();
+      await waitUntilEvictable();
     },
     STAGE_MS,
   );
@@ -550,10 +546,10 @@ describe('on a real API server', () => {
       await waitForEtcdPods();
       await runOrFail('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/role=leader');
       await runOrFail('delete', 'namespace', 'etcd-guard', '--timeout=120s');
-      expect((await deletePod()).stderr).toContain(NO_ANSWER);
+      expect((await evictPod()).stderr).toContain(NO_ANSWER);
 
       expect(await uninstall('--keep-guards')).toContain('EtcdGuards are still there');
-      await waitUntilDeletable();
+      await waitUntilEvictable();
       expect(await runOrFail('get', 'etcdguards', '-n', 'etcd', '-o', 'name')).toContain('etcd');
 
       await runOrFail('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/injected=true');

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
 import { renderComponents } from '../deploy/installations.ts';
 import { parseObjects, findOnly, ROOT } from '../deploy/manifests.ts';
@@ -151,8 +151,10 @@ describe('the off switch, while etcd-guard is down', () => {
     directory = await createTemporaryDirectory('off-switch');
   });
 
+  // A merge would mix the variables of the two versions' policies.
+  afterEach(() => api.kubectl('delete', 'validatingadmissionpolicies,validatingadmissionpolicybindings', '--all'));
+
   afterAll(async () => {
-    await api.kubectl('delete', 'validatingadmissionpolicies,validatingadmissionpolicybindings', '--all');
     await directory?.remove();
   });
 

@@ -6,7 +6,7 @@ import { readBlock } from '../harness/docs/blocks.ts';
 import { readInlineCode } from '../harness/docs/inline-code.ts';
 import { runInShell } from '../harness/docs/shell.ts';
 import { installChart } from '../harness/installations/auto-protected.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { NO_SERVICE_ADDRESSES, startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
@@ -19,7 +19,10 @@ let home: TemporaryDirectory;
 
 // There is no kubelet, so no replica ever runs.
 beforeAll(async () => {
-  [api, home] = await Promise.all([startKubeApiserver(), createTemporaryDirectory('without-replicas')]);
+  [api, home] = await Promise.all([
+    startKubeApiserver({ args: NO_SERVICE_ADDRESSES }),
+    createTemporaryDirectory('without-replicas'),
+  ]);
   await api.startControllerManager(['deployment', 'replicaset', 'resourcequota', 'namespace', 'garbagecollector']);
 });
 

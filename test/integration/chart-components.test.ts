@@ -135,3 +135,21 @@ describe('kustomize renders the same as the chart', () => {
     (components) => expectSameAsChart(components, 'overlays/webhook/cert-manager'),
   );
 });
+
+test("the overlay cert-manager gives each webhook the CA of a certificate for that webhook's Service", async () => {
+  const components = listAllBut('given-certificate', 'audit-mode');
+  const objects = await renderComponents(kubectl, components, 'overlays/webhook/cert-manager');
+  const service = z.strictObject({ service: z.looseObject({ name: z.string(), namespace: z.string() }) });
+  const configurations = Object.values(objects).filter(({ kind }) => kind.endsWith('WebhookConfiguration'));
+  expect(configurations).toHaveLength(3);
+  for (const { metadata, webhooks } of configurations) {
+    // The CA injector writes the caBundle of all webhooks in an annotated configuration.
+    const [namespace, name] = metadata.annotations?.['cert-manager.io/inject-ca-from']?.split('/') ?? [];
+    const certificate = objects[`Certificate/${name}`];
+    expect(certificate?.metadata.namespace).toBe(namespace);
+    for (const { clientConfig } of z.array(z.object({ clientConfig: service })).parse(webhooks)) {
+      const host = `${clientConfig.service.name}.${clientConfig.service.namespace}.svc`;
+      expect(certificate?.spec?.['dnsNames']).toContain(host);
+    }
+  }
+});

@@ -19,6 +19,9 @@ const RARE_COLLECTION = { GOGC: '400' };
 /** kubectl exits before it has much garbage to collect. */
 const NO_COLLECTION = { GOGC: 'off' };
 
+/** With these arguments, a call to a webhook whose Service has no endpoints fails at once, and opens no connection. */
+export const NO_SERVICE_ADDRESSES = ['--enable-aggregator-routing=true'];
+
 export interface KubeApiserverOptions {
   /** More arguments for kube-apiserver. If a flag is repeated, the last value applies. */
   readonly args?: readonly string[];
