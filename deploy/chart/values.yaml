@@ -67,7 +67,7 @@ webhook:
   # clusters can reach only 443 and 10250.
   port: 10250
   # Calls the webhook only for pods that look like etcd, so that other pods can be deleted while no replica responds.
-  # While this is on, Helm refuses to upgrade if it finds a protected pod that does not look like etcd.
+  # Helm refuses an upgrade that turns this on if it finds a protected pod that does not look like etcd.
   etcdOnly: true
 
 certificate:

@@ -7,9 +7,9 @@ kind: ClusterRole
 metadata:
   name: etcd-guard-view
   labels:
-    rbac.authorization.k8s.io/aggregate-to-view: 'true'
-    rbac.authorization.k8s.io/aggregate-to-edit: 'true'
     rbac.authorization.k8s.io/aggregate-to-admin: 'true'
+    rbac.authorization.k8s.io/aggregate-to-edit: 'true'
+    rbac.authorization.k8s.io/aggregate-to-view: 'true'
 rules:
   - apiGroups: [etcd-guard.io]
     resources: [etcdguards, exclusivelocks]

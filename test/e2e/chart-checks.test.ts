@@ -1,7 +1,7 @@
 // With a cluster, the chart refuses an upgrade that would end the protection of pods that don't look like etcd.
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { Checkout } from '../harness/installations/checkout.ts';
-import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
+import { NO_SERVICE_ADDRESSES, startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { buildPod, MEMBERS, OTHERS } from '../pods/shapes.ts';
 
@@ -15,10 +15,14 @@ const PODS = [
 let api: KubeApiserver;
 let checkout: Checkout;
 
+const label = (value: string) =>
+  api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: { 'etcd-guard.io/protect': value } } });
+
 beforeAll(async () => {
-  api = await startKubeApiserver();
+  api = await startKubeApiserver({ args: NO_SERVICE_ADDRESSES });
   checkout = await Checkout.create(api, { program: inject('program'), helm: await findHelmBinary() });
   await checkout.paste(`${UPGRADE} --set webhook.etcdOnly=false\nkubectl wait --for=condition=Established crd --all`);
+  await label('enabled');
   for (const { name, shape } of PODS) {
     const { metadata, spec } = buildPod(shape);
     await api.admin.create('/api/v1/namespaces/default/pods', { metadata: { ...metadata, name }, spec });
@@ -47,6 +51,12 @@ describe('with protected pods that do not look like etcd, helm upgrade', () => {
     expect(await checkout.attempt(`${UPGRADE} --set ${value} --dry-run=server`)).toMatchObject({ exitCode: 0 });
   });
 
+  test('succeeds if their namespace is not protected', async ({ onTestFinished }) => {
+    onTestFinished(async () => void (await label('auto')));
+    await label('disabled');
+    expect(await checkout.attempt(`${UPGRADE} --reset-values --dry-run=server`)).toMatchObject({ exitCode: 0 });
+  });
+
   test('changes nothing, names exactly those pods, and succeeds after the command that it prints', async () => {
     const { exitCode, stderr } = await checkout.attempt(`${UPGRADE} --reset-values`);
     const names = PODS.flatMap(({ name }) => (name.startsWith('other-') ? [name] : [])).toSorted();
@@ -58,5 +68,12 @@ describe('with protected pods that do not look like etcd, helm upgrade', () => {
 
     await checkout.paste(`${command}\n${UPGRADE} --reset-values`);
     expect(await readConditionNames()).toContain('looks-like-etcd');
+  });
+
+  test('succeeds if the filter is on already, and also recreates the webhooks', async () => {
+    await checkout.paste('kubectl label pods --all -n default etcd-guard.io/runs-');
+    expect(await checkout.attempt(`${UPGRADE} --set replicaCount=3`)).toMatchObject({ exitCode: 0 });
+    await checkout.paste('kubectl delete validatingwebhookconfiguration etcd-guard');
+    expect(await checkout.attempt(UPGRADE)).toMatchObject({ exitCode: 0 });
   });
 });

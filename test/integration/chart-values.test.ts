@@ -136,6 +136,65 @@ test("an object's own annotations win over the common ones, and reach no other o
   }
 });
 
+test("commonLabels and podAnnotations replace the chart's own keys, instead of repeating them", async () => {
+  const enabled = { enabled: true };
+  const features = { dashboard: enabled, monitoring: enabled, exclusiveLocks: enabled, injection: enabled };
+  const keys = (await render(features)).flatMap(({ metadata }) => Object.keys(metadata.labels ?? {}));
+  const commonLabels = Object.fromEntries(
+    keys.flatMap((key) => (key === 'app.kubernetes.io/name' ? [] : [[key, 'mine']])),
+  );
+  const podAnnotations = { 'kubectl.kubernetes.io/default-container': 'proxy' };
+  expect(commonLabels).toHaveProperty(['app.kubernetes.io/managed-by']);
+
+  // The parser rejects a repeated key.
+  const objects = await render({ ...features, commonLabels, podAnnotations });
+  for (const { metadata } of objects) expect(metadata.labels).toMatchObject(commonLabels);
+  expect(findOnly(objects, 'Deployment')).toHaveProperty('spec.template.metadata.annotations', podAnnotations);
+});
+
+describe('null', () => {
+  test.each([
+    'failurePolicy',
+    'autoProtect',
+    'autoProtect.enabled',
+    'autoProtect.deletionProtection',
+    'image.repository',
+    'webhook.port',
+    'certificate.source',
+    'certificate.secretName',
+    'crds.enabled',
+    'crds.keep',
+    'networkPolicy.enabled',
+    'podDisruptionBudget.enabled',
+    'controlPlane.enabled',
+    'hostNetwork.enabled',
+  ])('is rejected for %s, with a message that names the value', async (value) => {
+    const [name, group = ''] = value.split('.').toReversed();
+    await expect(renderChart(helm, { set: [`${value}=null`] })).rejects.toThrow(
+      `at '${group && `/${group}`}': missing property '${name}'`,
+    );
+  });
+
+  test('is accepted where values.yaml has it, and where it changes nothing', async () => {
+    const values = {
+      revisionHistoryLimit: null,
+      terminationGracePeriodSeconds: null,
+      hostUsers: null,
+      automountServiceAccountToken: null,
+      webhook: { etcdOnly: null },
+      autoProtect: { secrets: null },
+    };
+    expect(await render(values)).toEqual(await render({}));
+  });
+});
+
+test.each([
+  [[], 'keeps only its data, and does not protect its\nleader or its quorum'],
+  [['--set=autoProtect.deletionProtection=false'], 'or a password, it is not protected'],
+])('with %j, the notes say what an etcd cluster with credentials gets', async (flags, text) => {
+  expect(await renderNotes(...flags)).toContain(text);
+});
+
 test('the PodDisruptionBudget can be replaced by extra objects, given as maps or as text', async () => {
   const budget = { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata: { name: 'my-{{ .Release.Name }}' } };
   const extraObjects = [budget, stringify({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'tracing' } })];

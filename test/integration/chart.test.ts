@@ -277,7 +277,7 @@ describe("the chart's values", () => {
     [{ replicas: 3 }, /replicas/],
     [{ matchConditions: { enabled: false } }, /matchConditions/],
     [{ networkPolicy: { metricsFrom: null } }, /metricsFrom/],
-    [{ webhook: { failurePolicy: 'Fial' } }, /failurePolicy/],
+    [{ failurePolicy: 'Fial' }, /failurePolicy/],
     [{ webhook: { timeoutSeconds: 31 } }, /timeoutSeconds/],
     [{ image: { digest: 'latest' } }, /digest/],
     [{ podLabels: { 'app.kubernetes.io/name': 'other' } }, /'app.kubernetes.io\/name'/],

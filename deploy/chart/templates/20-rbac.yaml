@@ -7,9 +7,8 @@ metadata:
   name: etcd-guard
   labels:
     # etcd-guard needs no privileges, unless it mounts a node's files or uses the host network.
-    pod-security.kubernetes.io/enforce: {{ $level }}
-    pod-security.kubernetes.io/warn: {{ $level }}
-    {{- include "etcd-guard.labels" . | nindent 4 }}
+    {{- $security := dict "pod-security.kubernetes.io/enforce" $level "pod-security.kubernetes.io/warn" $level }}
+    {{- include "etcd-guard.labelsWith" (list . $security) | nindent 4 }}
   {{- include "etcd-guard.annotations" (list .) | nindent 2 }}
 {{- end }}
 ---

@@ -5,10 +5,9 @@ kind: ClusterRole
 metadata:
   name: etcd-guard-view
   labels:
-    rbac.authorization.k8s.io/aggregate-to-view: 'true'
-    rbac.authorization.k8s.io/aggregate-to-edit: 'true'
-    rbac.authorization.k8s.io/aggregate-to-admin: 'true'
-    {{- include "etcd-guard.labels" . | nindent 4 }}
+    {{- $roles := dict }}
+    {{- range list "view" "edit" "admin" }}{{ $_ := set $roles (print "rbac.authorization.k8s.io/aggregate-to-" .) "true" }}{{ end }}
+    {{- include "etcd-guard.labelsWith" (list . $roles) | nindent 4 }}
   {{- include "etcd-guard.annotations" (list .) | nindent 2 }}
 rules:
   - apiGroups: [etcd-guard.io]

@@ -36,10 +36,7 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
       annotations:
-        kubectl.kubernetes.io/default-container: etcd-guard
-        {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "etcd-guard.withDefaults" (list .Values.podAnnotations (dict "kubectl.kubernetes.io/default-container" "etcd-guard")) | nindent 8 }}
     spec:
       serviceAccountName: etcd-guard
       # A high priority, because etcd's pods can't be deleted while no replica runs. Some clusters allow this class

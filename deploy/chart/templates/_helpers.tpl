@@ -4,13 +4,23 @@
 {{- end }}
 {{- end }}
 
-{{- /* The labels that every object has. */}}
+{{- /* The labels that every object has. commonLabels can replace them. */}}
 {{- define "etcd-guard.labels" -}}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-{{- with .Values.commonLabels }}
-{{ toYaml . }}
+{{- $chart := printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+{{- $own := dict "helm.sh/chart" $chart "app.kubernetes.io/managed-by" .Release.Service }}
+{{- include "etcd-guard.withDefaults" (list .Values.commonLabels $own) }}
 {{- end }}
+
+{{- /* The same, for an object with more labels than its name. Takes a list of the root context and those labels. */}}
+{{- define "etcd-guard.labelsWith" -}}
+{{- include "etcd-guard.withDefaults" (list (include "etcd-guard.labels" (first .) | fromYaml) (last .)) }}
+{{- end }}
+
+{{- /* Labels or annotations with each key once. Takes a list of the map, and of the defaults for the keys that it lacks. */}}
+{{- define "etcd-guard.withDefaults" -}}
+{{- $all := deepCopy (last .) }}
+{{- range $key, $value := first . }}{{ $_ := set $all $key $value }}{{ end }}
+{{- toYaml $all }}
 {{- end }}
 
 {{- /* The field `annotations`, if there are any. Takes a list of the root context and, optionally, the object's own. */}}

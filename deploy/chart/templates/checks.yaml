@@ -19,12 +19,25 @@
 {{- end }}
 {{- end }}
 
-{{- /* The API server would skip the deletions of protected pods that don't look like etcd. Without a cluster, lookup finds none. */}}
-{{- if and (include "etcd-guard.etcdOnly" .) (ne .Values.mode "audit") (.Capabilities.APIVersions.Has "etcd-guard.io/v1alpha1/EtcdGuard") }}
+{{- /*
+This upgrade turns etcdOnly on, so the API server would begin to skip the deletions of protected pods that don't look like
+etcd. Without a cluster, lookup finds no webhooks.
+*/}}
+{{- $isEveryPodChecked := false }}
+{{- range (lookup "admissionregistration.k8s.io/v1" "ValidatingWebhookConfiguration" "" "etcd-guard").webhooks }}
+{{- if eq .name "pods.etcd-guard.io" }}
+{{- $isEveryPodChecked = true }}
+{{- range .matchConditions }}{{ if eq .name "looks-like-etcd" }}{{ $isEveryPodChecked = false }}{{ end }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if and $isEveryPodChecked (include "etcd-guard.etcdOnly" .) (ne .Values.mode "audit") (.Capabilities.APIVersions.Has "etcd-guard.io/v1alpha1/EtcdGuard") }}
 {{- $commands := list }}
 {{- range (lookup "etcd-guard.io/v1alpha1" "EtcdGuard" "" "").items }}
+{{- $label := lookup "v1" "Namespace" "" .metadata.namespace | dig "metadata" "labels" "etcd-guard.io/protect" "" }}
+{{- if has $label (list "enabled" "auto") }}
 {{- with include "etcd-guard.podsWithoutSign" . }}
 {{- $commands = append $commands (printf "kubectl label pod %s etcd-guard.io/runs=etcd" .) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- if $commands }}

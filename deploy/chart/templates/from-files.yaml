@@ -24,8 +24,7 @@ metadata:
   namespace: etcd-guard
   labels:
     app.kubernetes.io/name: etcd-guard
-    grafana_dashboard: '1'
-    {{- include "etcd-guard.labels" . | nindent 4 }}
+    {{- include "etcd-guard.labelsWith" (list . (dict "grafana_dashboard" "1")) | nindent 4 }}
   {{- include "etcd-guard.annotations" (list .) | nindent 2 }}
 data:
   etcd-guard.json: {{ .Files.Get "files/dashboard.json" | quote }}
