@@ -42,6 +42,7 @@ const PORTS_ONLY: Readonly<Record<string, RegExp>> = {
 const ELSEWHERE: Readonly<Record<string, string>> = {
   'integration/control-plane-manifests.test.ts': 'discovery',
   'e2e/locks.test.ts': 'addons/locks',
+  'e2e/policy-and-table.test.ts': 'claims',
   'kubernetes/guards/ledger-races.test.ts': 'claims',
 };
 
