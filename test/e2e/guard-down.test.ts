@@ -170,7 +170,8 @@ describe('the off switch, while etcd-guard is down', () => {
       '--kube-version=1.34.3',
       ...parts.map((part) => `--set=${part}.enabled=true`),
     ]);
-    await api.apply(...parseObjects(stdout).filter(({ apiVersion }) => apiVersion.startsWith('admission')));
+    const objects = parseObjects(stdout).filter(({ apiVersion }) => apiVersion.startsWith('admission'));
+    await api.apply(...objects);
     await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock=enabled');
     const attempt = (): Promise<string> => create(MEMBER).then(() => '', String);
     await until('no pod can be made', async () => (await attempt()).includes('locks.etcd-guard.io'));
@@ -183,19 +184,13 @@ describe('the off switch, while etcd-guard is down', () => {
 
     await until('pods can be made', async () => (await attempt()) === '');
     await until('the leader can be deleted', () => canGo(pod));
-    const kinds = [...KINDS, 'ValidatingAdmissionPolicyBinding'];
     await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock-');
+    const kinds = [...KINDS, 'ValidatingAdmissionPolicyBinding'];
     const left = await api.kubectl('get', kinds.join(), '-o=jsonpath={.items[*].metadata.name}');
-    // Deletion protection stays.
-    expect(left.stdout.split(' ')).toEqual(
-      [
-        'auto-protect-guards',
-        'auto-protect-namespaces',
-        'ca-bundle',
-        'deletion-protection-or-missing-crd',
-        'deletion-protection',
-      ].map((name) => `${name}.etcd-guard.io`),
-    );
+    // Deletion protection stays, and so do the limits of etcd-guard's own account.
+    const bindings = objects.flatMap(({ kind, metadata }) => (kind.endsWith('PolicyBinding') ? [metadata.name] : []));
+    expect(bindings).toContain('deletion-protection.etcd-guard.io');
+    expect(left.stdout.split(' ')).toEqual(bindings.filter((name) => name !== 'leader-floor.etcd-guard.io').toSorted());
   });
 });
 
