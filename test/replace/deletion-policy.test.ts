@@ -126,6 +126,28 @@ describe("with Bitnami's script and a healthy member", () => {
   });
 });
 
+describe("a dead member, while another member's PVC is Terminating", () => {
+  function createAtRisk(shape: Shape): SimulatedCluster {
+    const cluster = create(shape);
+    failLongAgo(cluster);
+    for (const claim of cluster.claims) claim.isTerminating = claim.name === 'data-kv-2';
+    cluster.tick();
+    return cluster;
+  }
+
+  test('waits for the status to show its removal', async () => {
+    expect((await replace(createAtRisk({}))).output).toMatch(WAITS);
+  });
+
+  test("is refused with Bitnami's script until the printed commands have run", async () => {
+    const cluster = createAtRisk({ start: 'Bitnami' });
+    const refused = await runCommand(cluster);
+    expect(refused).toMatchObject({ exitCode: 1, changes: [] });
+    paste(refused.output, cluster);
+    await replace(cluster);
+  });
+});
+
 describe('if no member has answered etcd-guard', () => {
   test('a healthy member without a start script waits for the status, despite the label', async () => {
     expect((await replace(createWithoutAnswers({}))).output).toMatch(WAITS);

@@ -6,8 +6,8 @@ export class DeletionPolicy {
   readonly #delayMs: number;
   /** False if no member has ever answered etcd-guard, as behind a NetworkPolicy. The status alone decides then. */
   readonly #haveMembersAnswered: boolean;
-  /** When each PVC's member was last healthy, by the PVC's UID. */
-  readonly #healthyAtMs = new Map<string, number>();
+  /** When each PVC was last needed, by its UID: its member was healthy, or too few others would keep their data. */
+  readonly #neededAtMs = new Map<string, number>();
 
   constructor(cluster: SimulatedCluster, delayMs: number, haveMembersAnswered: boolean) {
     this.#haveMembersAnswered = haveMembersAnswered;
@@ -18,8 +18,15 @@ export class DeletionPolicy {
 
   tick(): void {
     const cluster = this.#cluster;
-    for (const pod of cluster.pods.filter((one) => cluster.isRunning(one)))
-      for (const { uid } of pod.claims ?? []) this.#healthyAtMs.set(uid, cluster.nowMs);
+    const remaining = cluster.pods.filter(
+      (pod) => cluster.isRunning(pod) && !pod.claims?.some(({ isTerminating }) => isTerminating),
+    );
+    const hasQuorum = 2 * remaining.length > cluster.members.length;
+    for (const pod of cluster.pods) {
+      const isListed = cluster.members.some(({ id }) => id === cluster.getDisk(pod).member);
+      if (!cluster.isRunning(pod) && (hasQuorum || !isListed)) continue;
+      for (const { uid } of pod.claims ?? []) this.#neededAtMs.set(uid, cluster.nowMs);
+    }
   }
 
   /** Any break-glass annotation counts as expired. */
@@ -27,7 +34,7 @@ export class DeletionPolicy {
     const hasOverride = 'etcd-guard.io/break-glass' in annotations || labels['etcd-guard.io/protect'] === 'disabled';
     const isLeftToWebhook = this.#haveMembersAnswered && Object.values(labels).includes('etcd') && !hasOverride;
     if (isTerminating || isLeftToWebhook) return false;
-    return this.#cluster.nowMs - (this.#healthyAtMs.get(uid) ?? -Infinity) < this.#delayMs;
+    return this.#cluster.nowMs - (this.#neededAtMs.get(uid) ?? -Infinity) < this.#delayMs;
   }
 }
 
