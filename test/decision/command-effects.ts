@@ -46,7 +46,7 @@ const CONTAINED = [
   /^kubectl set image pod\//,
   /^kubectl create --raw \S+\/eviction /,
   /^kubectl (?:patch|delete|annotate) etcdguard /,
-  /^kubectl (?:patch|label|set env|rollout restart) statefulset\b/,
+  /^kubectl (?:patch|label|annotate|set env|rollout restart) statefulset\b/,
   // It can only scale up.
   /^kubectl scale statefulset \S+ --current-replicas=0 /,
   /^kubectl patch (?:pvc|namespace) .*"ownerReferences":null/,
@@ -86,6 +86,8 @@ export function listCommands(text: string): readonly { readonly command: string;
 export function findUnannouncedEffects(text: string): readonly string[] {
   return listCommands(text).flatMap(({ command, index }) => {
     if (READS.some((pattern) => pattern.test(command))) return [];
+    // With the name of an etcd cluster, init prints only that cluster's manifests.
+    if (/etcd-guard init \w\S* -n \S+ \| $/.test(text.slice(0, index))) return [];
     if (SELECTS.test(command)) return [`${command}: may select objects of other workloads`];
     const [, notice] = ANNOUNCED.find(([pattern]) => pattern.test(command)) ?? [];
     const before = text.slice(0, index).replaceAll(/[\s>]+/g, ' ');
