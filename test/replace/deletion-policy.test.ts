@@ -28,6 +28,14 @@ function failLongAgo(cluster: SimulatedCluster): void {
   cluster.nowMs += 600_000;
 }
 
+function createAtRisk(shape: Shape): SimulatedCluster {
+  const cluster = create(shape);
+  failLongAgo(cluster);
+  for (const claim of cluster.claims) claim.isTerminating = claim.name === 'data-kv-2';
+  cluster.tick();
+  return cluster;
+}
+
 /** Expects that the member is replaced. A failed member's next pod works. */
 async function replace(cluster: SimulatedCluster, options: RunOptions = {}, before = snapshot(cluster)) {
   const after: RunOptions['after'] = ({ name }) => name === 'deletePod' && cluster.failed.clear();
@@ -127,14 +135,6 @@ describe("with Bitnami's script and a healthy member", () => {
 });
 
 describe("a dead member, while another member's PVC is Terminating", () => {
-  function createAtRisk(shape: Shape): SimulatedCluster {
-    const cluster = create(shape);
-    failLongAgo(cluster);
-    for (const claim of cluster.claims) claim.isTerminating = claim.name === 'data-kv-2';
-    cluster.tick();
-    return cluster;
-  }
-
   test('waits for the status to show its removal', async () => {
     expect((await replace(createAtRisk({}))).output).toMatch(WAITS);
   });
