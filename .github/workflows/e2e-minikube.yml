@@ -110,9 +110,9 @@ jobs:
           - name: repairs 2
             repairs: crashing unannounced stale killed previous latest hook guessed tools quota recovery
           - name: repairs 3
-            repairs: snapshot members wal replaced colleague ordered missing digests context
+            repairs: snapshot members wal replaced colleague ordered missing digests context lost-password doomed-storage
           - name: repairs 4
-            repairs: single five authorities bitnami no-script stray grow unhooked forced configured
+            repairs: single five authorities bitnami no-script stray grow unhooked forced configured data-only
           - name: repairs 5
             repairs: shrink runbooks options example login probes unnamed unnamed-by-hand unnamed-script
           - name: release

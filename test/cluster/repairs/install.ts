@@ -33,6 +33,15 @@ export async function installStore(etcd: RepairedEtcd): Promise<void> {
 }
 
 async function installKustomization(etcd: RepairedEtcd, directory: string, variant: Variant): Promise<void> {
+  await start(etcd, await prepareObjects(etcd, directory, variant));
+}
+
+/** Returns the objects of a kustomization, and creates the scripts that they need. */
+export async function prepareObjects(
+  etcd: RepairedEtcd,
+  directory: string,
+  variant: Variant,
+): Promise<KubernetesObject[]> {
   const objects = rename(await render(directory, etcd.namespace), etcd.name);
   const set = objects.find(isStatefulSet)?.spec;
   assert.ok(set, `${directory} has no StatefulSet`);
@@ -40,7 +49,7 @@ async function installKustomization(etcd: RepairedEtcd, directory: string, varia
   applyVariant(set, variant);
   if (variant.pod?.securityContext?.runAsUser === 0) allowRoot(objects);
   if (variant.scripted) await createScripts(etcd);
-  await start(etcd, objects);
+  return objects;
 }
 
 /** The PVCs get their names and labels from the StatefulSet, so with another name they have no sign of etcd. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fillIn, readBlock, type BlockId } from '../../harness/docs/blocks.ts';
-import { addToPath, quote } from '../driver/context.ts';
+import { addKubectlPlugin, addToPath, quote } from '../driver/context.ts';
 import type { Outcome, RunOptions } from '../driver/programs.ts';
 import { getScope } from '../driver/scope.ts';
 import type { Terminal } from '../driver/terminal.ts';
@@ -36,7 +36,10 @@ export function answerPrompts(...answers: readonly string[]): FollowOptions {
   return { env: { HOME: home, KUBERC: '' }, input: answers.map((answer) => `${answer}\n`).join('') };
 }
 
-/** Puts `etcd-guard` in the PATH. The pages' `etcd-guard restore NAME -n NS` becomes the script that builds and runs it. */
+/**
+ * Installs `etcd-guard` and its kubectl plugin. The pages' `etcd-guard restore NAME -n NS` becomes the script
+ * that builds and runs it.
+ */
 export function installCommand(checkout: string): void {
   const main = `${quote(process.execPath)} ${quote(join(checkout, 'src/main.ts'))}`;
   const script = `[ "$1 $3" = 'restore -n' ] || exec ${main} "$@"
@@ -44,6 +47,7 @@ name="$2" namespace="$4"
 shift 4
 exec ${quote(join(checkout, 'scripts/restore.sh'))} "$namespace" "$name" "$@"`;
   addToPath('etcd-guard', script);
+  addKubectlPlugin(`exec ${main} "$@"`);
 }
 
 /** Somebody who follows the repair pages. */

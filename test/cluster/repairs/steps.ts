@@ -25,6 +25,25 @@ export async function removeMember({ page }: Site, pod: string, via = VIA): Prom
   return { VIA: via, POD: pod, PVC: `data-${pod}`, URL: peerUrl };
 }
 
+/** The line of "Bitnami's image" must print this denial, and leave the member, its pod and its PVC as they are. */
+export async function expectBitnamiLineToStop(
+  { etcd, page }: Site,
+  words: Readonly<Record<'VIA' | 'ID' | 'POD' | 'PVC', string>>,
+  denial: RegExp,
+): Promise<void> {
+  const readState = () =>
+    Promise.all([
+      etcd.etcdctl(words.VIA, ['member', 'list']),
+      etcd.kubectl('get', 'pvc', words.PVC, '-o', 'jsonpath={.metadata.resourceVersion}'),
+      etcd.kubectl('get', 'pod', words.POD, '-o', 'jsonpath={.metadata.uid} {.metadata.deletionTimestamp}'),
+    ]);
+  const before = await readState();
+  const { exitCode, output } = await page.attempt('docs/repair/members.md:bitnami', words);
+  assert.notEqual(exitCode, 0, output);
+  assert.match(output, denial);
+  assert.deepEqual(await readState(), before);
+}
+
 /** Takes steps 2 to 4 of "Add a member" in docs/repair/members.md. The pod must have the next ordinal. */
 export async function addMember(etcd: RepairedEtcd, page: Page, pod: string, scheme = 'http'): Promise<void> {
   const words = { VIA, POD: pod, URL: etcd.getPeerUrl(pod).replace('http', scheme) };

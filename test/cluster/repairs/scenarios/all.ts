@@ -1,9 +1,12 @@
 import type { Scenario } from '../scenario.ts';
 import { authorities, credentials } from './credentials.ts';
+import { dataOnly } from './data-only.ts';
 import { colleague, context, crashing, deleted, silent } from './disturbances.ts';
+import { doomedStorage } from './doomed-storage.ts';
 import { digests, pull, tools } from './images.ts';
 import { earlier, interrupted, latest, previous } from './interruptions.ts';
 import { ordered, wal } from './layouts.ts';
+import { lostPassword } from './lost-password.ts';
 import { members, missing } from './maintenance.ts';
 import { options, runbooks, shrink } from './operating.ts';
 import { unnamed, unnamedByHand, unnamedScript } from './other-names.ts';
@@ -21,6 +24,8 @@ export const SCENARIOS: readonly Scenario[] = [
   example,
   login,
   crashing,
+  dataOnly,
+  lostPassword,
   snapshot,
   earlier,
   latest,
@@ -44,6 +49,7 @@ export const SCENARIOS: readonly Scenario[] = [
   five,
   killed,
   replaced,
+  doomedStorage,
   recovery,
   authorities,
   bitnami,

@@ -15,6 +15,7 @@ import { awaitGuarded, settle } from '../protection.ts';
 import { DONE, forceSnapshot } from '../restore.ts';
 import { retry } from '../retry.ts';
 import type { Scenario, Site } from '../scenario.ts';
+import { copyDatabase, readStartReader } from '../unused-claim.ts';
 
 type Words = Readonly<Record<string, string>>;
 
@@ -27,7 +28,6 @@ const OUTPUTS: Readonly<Record<string, RegExp>> = {
   'endpoint status -w': /127\.0\.0\.1:2379/,
   'member list': /(started[^]*){3}/,
   'etcd-guard status': /\/etcd +etcd-\d +3\/3 /,
-  'etcd-guard init': /kind: EtcdGuard/,
   readyz: /^ok$/m,
 };
 
@@ -171,19 +171,6 @@ async function addFourthMember(etcd: RepairedEtcd): Promise<string> {
   return members;
 }
 
-/** Copies the database into old.db. */
-async function copyDatabase(site: Site, startReader: string): Promise<void> {
-  await site.terminal.paste(startReader);
-  const find = readBlock('docs/protect/deletion-protection.md:find-database', getNames(site.etcd));
-  const { stdout, output } = await site.terminal.attempt(find);
-  const [FILE] = /^\/old\/.+/m.exec(stdout) ?? [];
-  assert.ok(FILE, `the database was not found:\n${output}`);
-  const hashes = (await follow(site, 'docs/protect/deletion-protection.md:copy-database', { FILE })).match(
-    /^[\da-f]{64}/gm,
-  );
-  assert.ok(hashes?.length === 2 && hashes[0] === hashes[1], 'the copy has another hash');
-}
-
 /** Gives the files to root, and adds a `lost+found` that the reader may not open. */
 async function giveToRoot(etcd: RepairedEtcd, claimName: string): Promise<void> {
   const script =
@@ -203,12 +190,9 @@ async function giveToRoot(etcd: RepairedEtcd, claimName: string): Promise<void> 
 }
 
 async function readUnusedClaim(site: Site, PVC: string): Promise<void> {
-  const { etcd } = site;
-  const readStart = (UID: string): string =>
-    readBlock('docs/protect/deletion-protection.md:start-reader', { NS: etcd.namespace, PVC, UID });
-  await copyDatabase(site, readStart('65532'));
-  await giveToRoot(etcd, PVC);
-  await copyDatabase(site, readStart('0').replace(' runAsNonRoot: true,', ''));
+  await copyDatabase(site, readStartReader(site, PVC));
+  await giveToRoot(site.etcd, PVC);
+  await copyDatabase(site, readStartReader(site, PVC, '0').replace(' runAsNonRoot: true,', ''));
 }
 
 /** etcdutl accepts a plain copy of the database only with the flag that docs/protect/deletion-protection.md names. */

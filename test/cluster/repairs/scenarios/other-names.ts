@@ -10,7 +10,7 @@ import { install } from '../install.ts';
 import { checkKeys, writeKeys } from '../keys.ts';
 import { DONE, forceFrom, UNDO } from '../restore.ts';
 import type { Scenario, Site } from '../scenario.ts';
-import { removeMember, resumeUpdates, transferLeadership } from '../steps.ts';
+import { expectBitnamiLineToStop, removeMember, resumeUpdates, transferLeadership } from '../steps.ts';
 
 const statefulSet = 'kv';
 const VIA = 'kv-0';
@@ -88,8 +88,10 @@ export const unnamedScript: Scenario = {
     await awaitKeptByPolicy(etcd, 'kv-1');
     await page.follow('docs/repair/members.md:prepare');
     const { id } = findMemberRow(await page.follow('docs/repair/members.md:list', { VIA }), 'kv-1');
-    // Once the member is removed, each repetition fails at the removal, so a denied deletion fails the scenario.
     const words = { VIA, ID: id, POD: 'kv-1', PVC: 'data-kv-1' };
+    await expectBitnamiLineToStop(site, words, /was healthy/);
+    await page.follow('docs/repair/members.md:ask-etcd', words);
+    // Once the member is removed, each repetition fails at the removal, so a denied deletion fails the scenario.
     await page.repeat('docs/repair/members.md:bitnami', words);
     await resumeUpdates(site);
   },
