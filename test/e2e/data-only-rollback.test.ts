@@ -80,7 +80,7 @@ test("the changelog's step leaves the release no data-only EtcdGuard", { timeout
   const readOpenGuard = () => checkout.paste("kubectl get etcdguard etcd -n open -o 'jsonpath={.metadata.uid}{.spec}'");
   const openGuard = await readOpenGuard();
 
-  const [KEY = '', VALUE = ''] = readInlineCode('CHANGELOG.md', 'autoProtect.enabled').split('=');
+  const [KEY = '', VALUE = ''] = readInlineCode('CHANGELOG.md', 'autoProtect.enabled=').split('=');
   await checkout.paste(readBlock('docs/install/installation.md:set-value', { CHART: 'deploy/chart', KEY, VALUE }));
   await checkout.paste(readBlock('CHANGELOG.md:remove-data-only'));
   await replaceReplica(ROLLBACK);
