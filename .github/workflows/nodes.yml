@@ -22,7 +22,7 @@ jobs:
           - name: drains
             nodes: drains-unprotected drains-at-once drains-at-once-with-pdb drains-one-by-one
           - name: rollouts
-            nodes: rollouts audit-mode trial-report
+            nodes: without-credentials rollouts audit-mode trial-report
           - name: outages
             nodes: power-loss partition both-replicas-lost restart-all
           - name: late statuses and TLS

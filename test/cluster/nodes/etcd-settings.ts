@@ -121,3 +121,56 @@ export const KAMAJI_SETTINGS = [
     value: { httpGet: { path: '/livez', port: 2381 }, initialDelaySeconds: 10, timeoutSeconds: 15 },
   },
 ];
+
+const BITNAMI = '/opt/bitnami/etcd';
+
+const BITNAMI_VARIABLES = {
+  ETCD_NAME: '$(MY_POD_NAME)',
+  ETCD_DATA_DIR: '/bitnami/etcd/data',
+  ETCD_ROOT_PASSWORD_FILE: `${BITNAMI}/secrets/etcd-root-password`,
+  ETCD_AUTH_TOKEN: `jwt,priv-key=${BITNAMI}/certs/token/jwt-token.pem,sign-method=RS256,ttl=10m`,
+  ETCD_LISTEN_CLIENT_URLS: 'http://0.0.0.0:2379',
+  ETCD_ADVERTISE_CLIENT_URLS: 'http://$(MY_POD_NAME).etcd.$(POD_NAMESPACE).svc:2379',
+  ETCD_LISTEN_PEER_URLS: 'http://0.0.0.0:2380',
+  ETCD_INITIAL_ADVERTISE_PEER_URLS: 'http://$(MY_POD_NAME).etcd.$(POD_NAMESPACE).svc:2380',
+  ETCD_INITIAL_CLUSTER: formatInitialCluster('http', 'etcd.$(POD_NAMESPACE).svc'),
+  // The chart sets neither. The probes of deploy/etcd use this port, and the writer logs in for each write.
+  ETCD_LISTEN_METRICS_URLS: 'http://0.0.0.0:2381',
+  ETCD_BCRYPT_COST: '4',
+};
+
+/**
+ * As in Bitnami's chart: no command, only variables, a scratch volume, and files with root's password and the key for
+ * tokens. Needs the Secrets `etcd` and `etcd-jwt-token`.
+ */
+export const BITNAMI_SETTINGS = [
+  { op: 'remove', path: `${ETCD}/command` },
+  {
+    op: 'replace',
+    path: `${ETCD}/env`,
+    value: [
+      readField('MY_POD_NAME', 'metadata.name'),
+      readField('POD_NAMESPACE', 'metadata.namespace'),
+      ...Object.entries(BITNAMI_VARIABLES).map(([name, value]) => ({ name, value })),
+    ],
+  },
+  {
+    op: 'replace',
+    path: `${ETCD}/volumeMounts`,
+    value: [
+      { name: 'scratch', mountPath: '/tmp', subPath: 'tmp' },
+      { name: 'data', mountPath: '/bitnami/etcd' },
+      { name: 'token', mountPath: `${BITNAMI}/certs/token/` },
+      { name: 'password', mountPath: `${BITNAMI}/secrets` },
+    ],
+  },
+  {
+    op: 'add',
+    path: `${POD}/volumes`,
+    value: [
+      { name: 'scratch', emptyDir: {} },
+      { name: 'token', secret: { secretName: 'etcd-jwt-token' } },
+      { name: 'password', projected: { sources: [{ secret: { name: 'etcd' } }] } },
+    ],
+  },
+];

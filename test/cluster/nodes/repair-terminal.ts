@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { readBlock, type BlockId } from '../../harness/docs/blocks.ts';
-import { addToPath, quote } from '../driver/context.ts';
+import { addKubectlPlugin, addToPath, quote } from '../driver/context.ts';
 import { run } from '../driver/programs.ts';
 import { getScope } from '../driver/scope.ts';
 import { Terminal } from '../driver/terminal.ts';
@@ -8,11 +8,13 @@ import { Terminal } from '../driver/terminal.ts';
 /** Each takes 10 s, and the API server drops its idle connections after 90 s. */
 const MAX_TRIES = 10;
 
-/** Builds the command `etcd-guard`, and puts it in the PATH. */
+/** Builds the command `etcd-guard`, and puts it in the PATH, also as a plugin of kubectl. */
 export async function installCommand(): Promise<void> {
   const build = join(getScope().directory, 'build');
   await run('node_modules/.bin/rolldown', ['--config', 'rolldown.config.ts', '--dir', build]);
-  addToPath('etcd-guard', `exec ${quote(process.execPath)} ${quote(join(build, 'main.js'))} "$@"`);
+  const script = `exec ${quote(process.execPath)} ${quote(join(build, 'main.js'))} "$@"`;
+  addToPath('etcd-guard', script);
+  addKubectlPlugin(script);
 }
 
 /** The terminal of somebody who repairs etcd after losing nodes, and answers the restore's question with yes. */

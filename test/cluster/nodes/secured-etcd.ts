@@ -64,10 +64,10 @@ export async function installSecuredEtcd(etcd: Etcd): Promise<void> {
   await etcd.admitApiServer();
   await etcd.awaitMembers();
   await enableAuthentication(etcd);
+  await grantLogin(etcd);
 }
 
-async function enableAuthentication(etcd: Etcd): Promise<void> {
-  const inNamespace = (...words: readonly string[]): Promise<string> => kubectl(...words, '-n', etcd.namespace);
+export async function enableAuthentication(etcd: Etcd): Promise<void> {
   await etcd.ask('etcd-0', 'auth/role/add', { name: 'root' });
   for (const login of [ROOT_LOGIN, ADMIN_LOGIN]) {
     await etcd.ask('etcd-0', 'auth/user/add', login);
@@ -75,7 +75,10 @@ async function enableAuthentication(etcd: Etcd): Promise<void> {
   }
   await etcd.ask('etcd-0', 'auth/enable', {});
   etcd.login = ROOT_LOGIN;
+}
 
+async function grantLogin(etcd: Etcd): Promise<void> {
+  const inNamespace = (...words: readonly string[]): Promise<string> => kubectl(...words, '-n', etcd.namespace);
   const stringData = { username: ROOT_LOGIN.name, password: ROOT_LOGIN.password };
   await etcd.cluster.request('POST', `${etcd.path}/secrets`, { metadata: { name: 'etcd-login' }, stringData });
   await inNamespace('create', 'role', 'login', '--verb=get', '--resource=secrets', '--resource-name=etcd-login');

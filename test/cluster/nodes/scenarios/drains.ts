@@ -5,7 +5,7 @@ import { keepingQuorum, QuorumLost } from '../quorum.ts';
 import type { Scenario, Stage } from '../scenario.ts';
 
 /** Each drain begins as soon as the node before it is uncordoned, while that node's member is still away. */
-async function drainOneByOne(stage: Stage): Promise<void> {
+export async function drainOneByOne(stage: Stage): Promise<void> {
   const { nodes, writer } = stage;
   await awaitOldVolumesGone(stage);
   await keepingQuorum(stage, async (signal) => {
