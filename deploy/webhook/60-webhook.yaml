@@ -48,7 +48,7 @@ webhooks:
           request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp)
       - name: looks-like-etcd
         expression: >-
-          request.operation == 'CREATE' ||
+          request.operation != 'DELETE' ||
           (has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) ||
           (oldObject.spec.containers + (has(oldObject.spec.initContainers) ? oldObject.spec.initContainers.filter(one,
           has(one.restartPolicy) && one.restartPolicy == 'Always') : [])).exists(one,
@@ -233,7 +233,7 @@ webhooks:
           request.operation != 'DELETE' || !has(oldObject.metadata.deletionTimestamp)
       - name: looks-like-etcd
         expression: >-
-          request.operation == 'CREATE' ||
+          request.operation != 'DELETE' ||
           (has(oldObject.metadata.labels) && oldObject.metadata.labels.exists(key, oldObject.metadata.labels[key].contains('etcd'))) ||
           (oldObject.spec.containers + (has(oldObject.spec.initContainers) ? oldObject.spec.initContainers.filter(one,
           has(one.restartPolicy) && one.restartPolicy == 'Always') : [])).exists(one,

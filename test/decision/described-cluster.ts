@@ -215,14 +215,15 @@ function buildTarget(words: Words, name: string): Situation['target'] {
     usesOnlyEmptyDirs: words.has('emptyDir'),
     hasEtcdLabel: words.has('looksLikeEtcd'),
     ...(words.has('owned') && { customOwner: CUSTOM_OWNER }),
-    ...(words.has('setGoes') && { shutDown: true as const }),
-    ...(words.has('atZero') && {
-      shutDown: true as const,
-      scaledToZero: { name: 'etcd', firstOrdinal: 0, replicas: 0 },
-    }),
-    ...(words.has('recreated') && { shutDown: true as const, recreated: true as const }),
+    ...getShutdownFacts(words),
     ...(words.has('noSign') && { noSignOfEtcd: true as const }),
   };
+}
+
+function getShutdownFacts(words: Words): Partial<Situation['target']> {
+  if (words.has('recreated')) return { shutDown: true, recreated: true };
+  if (words.has('atZero')) return { shutDown: true, scaledToZero: { name: 'etcd', firstOrdinal: 0, replicas: 0 } };
+  return words.has('setGoes') ? { shutDown: true } : {};
 }
 
 function getDownCause(words: Words): DownCause | null {

@@ -13,6 +13,9 @@ const BLOCKS = REPAIR_PAGES.flatMap(listPageBlocks)
   .filter(({ language }) => language !== 'text')
   .map(({ name, text }) => ({ name, commands: text.trimEnd() }));
 
+/** These work on a copy of the database, on the user's own machine. */
+const BLOCKS_FOR_A_COPY = new Set<unknown>(['revision', 'local-etcd', 'reset-password']);
+
 test('each section that changes the StatefulSet links to what to change in the chart', () => {
   const changesStatefulSet = /kubectl (patch|scale|set env) statefulset|#resume-rolling-updates\)[,.]/;
   const sections = [...REPAIR_PAGES, 'docs/reference/restore.md', 'docs/operate/operating.md', 'deploy/etcd/README.md']
@@ -35,16 +38,20 @@ test.each([
 });
 
 test('the blocks are plain commands, and override the protection of a PVC only once its volume is retained', () => {
-  for (const { commands } of BLOCKS) {
-    // Only a dry run may be repeated, because a later attempt could delete a new object of the same name.
-    const plain = commands.replace(
-      /^for try in \$\(seq \d+\); do ([^&;]* --dry-run=server [^&;]*) && break; sleep \d+; done$/,
-      '$1',
-    );
-    const lines = plain.replaceAll('\\\n', '').split('\n');
+  for (const { name, commands } of BLOCKS) {
+    const plain = commands
+      // Only a dry run may be repeated, because a later attempt could delete a new object of the same name.
+      .replace(/^for try in \$\(seq \d+\); do ([^&;]* --dry-run=server [^&;]*) && break; sleep \d+; done$/, '$1')
+      // The error of a dry run may decide whether the other commands run.
+      .replace(/^! echo "\$\(([^&;]* --dry-run=server) 2>&1\)" \| grep -E '[^']*' &&/, '$1 &&');
+    const lines = plain
+      .replaceAll('\\\n', '')
+      .split('\n')
+      .filter((line) => !(BLOCKS_FOR_A_COPY.has(name) && /^ *(mv|openssl|etcd|etcdctl|etcdutl) /.test(line)));
     for (const line of lines) expect(line).toMatch(/^ *(kubectl |etcd-guard (restore|replace) |jq |rm |SSH |--)/);
     expect(commands).not.toMatch(/\$\w|#|deletionProtection/);
-    expect(commands).not.toMatch(/(?<!"persistentVolumeReclaimPolicy":"Retain"[^]*) pvc .*break-glass/);
+    // A trailing dash removes the override.
+    expect(commands).not.toMatch(/(?<!"persistentVolumeReclaimPolicy":"Retain"[^]*) pvc .*break-glass(?!-$)/m);
   }
 });
 

@@ -123,7 +123,7 @@ const VARIANTS: readonly (readonly [values: readonly string[], rows: readonly Ro
       ['alice', 'sets a deadline for', 'crashed-on-empty-dir', 'pods'],
       ['alice', 'changes the image of', 'break-glass', 'other-pods'],
       ['alice', 'changes the image of', 'crashed-on-pvc', 'other-pods'],
-      ['alice', 'changes the image of', 'no-sign', null],
+      ['alice', 'changes the image of', 'no-sign', 'pods'],
       ['alice', 'changes the image of', 'backup', null],
       ['alice', 'annotates', 'on-pvc', null],
     ],

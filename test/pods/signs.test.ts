@@ -93,7 +93,7 @@ test.each([
 
 test('a StatefulSet looks like etcd if its pod template does, and a Scale is always sent for review', () => {
   const ofSets = findExpression(1, 'looks-like-etcd');
-  const [, ofPods = ''] = LOOKS_LIKE_ETCD.split("== 'CREATE' || ");
+  const [, ofPods = ''] = LOOKS_LIKE_ETCD.split("!= 'DELETE' || ");
   const [, ofTemplate = ''] = ofSets.split('!has(oldObject.spec.template) || ');
   expect(ofTemplate.replaceAll('oldObject.spec.template.', 'oldObject.')).toBe(ofPods);
   expect(evaluate(ofSets, { oldObject: { spec: { replicas: 3 } } })).toBe(true);

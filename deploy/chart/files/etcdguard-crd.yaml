@@ -1021,14 +1021,14 @@ spec:
                     protection): at least one PVC is protected. The others are present only when False.
                     Injects: spec.inject has no effect, because the component injection is not installed.
                     DataKept: some members will lose their data with their pods, because their PVCs, or the
-                    owner of their PVCs, are being deleted. It is Unknown if a PVC can't be read.
-                    Writable: etcd has an alarm. Progressing: etcd-guard is blocking a rollout. ServiceFound:
-                    the pods' headless Service does not exist. Authenticated: etcd has authentication on, and
-                    spec.members.auth is not set. RestoreFinished: a run of etcd-guard restore is in progress,
-                    or was interrupted. ReplacementFinished: the same for etcd-guard replace. OverridesEnded:
-                    one of the pods or PVCs has an active break-glass annotation. Auditing is present only in
-                    audit mode, and is then True. In that mode, the other conditions describe what would be
-                    protected.
+                    owner of their PVCs, are being deleted. It is Unknown if a PVC can't be read. Writable:
+                    etcd has an alarm. Progressing: etcd-guard is blocking a rollout. ServiceFound: the
+                    pods' headless Service does not exist. Authenticated: etcd has authentication on, and
+                    spec.members.auth is not set. RestoreFinished: a run of etcd-guard restore is in
+                    progress, or was interrupted. ReplacementFinished: the same for etcd-guard replace.
+                    OverridesEnded: one of the pods or PVCs has an active break-glass annotation. Auditing
+                    is present only in audit mode, and is then True. In that mode, the other conditions
+                    describe what would be protected.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:

@@ -51,9 +51,12 @@ one.name.contains('etcd') || (has(one.image) && one.image.contains('etcd')) ||
 (has(one.ports) && one.ports.exists(port, port.containerPort in [2379, 2380])))
 {{- end }}
 
-{{- /* Every eviction matches, because an Eviction object does not contain the pod. */}}
+{{- /*
+Every eviction matches, because an Eviction object does not contain the pod. So does every restart: whoever has turned
+those checks on also relies on them for members without a sign of etcd.
+*/}}
 {{- define "etcd-guard.cel.podLooksLikeEtcd" -}}
-request.operation == 'CREATE' ||
+request.operation != 'DELETE' ||
 {{ include "etcd-guard.cel.hasSignOfEtcd" "oldObject" }}
 {{- end }}
 

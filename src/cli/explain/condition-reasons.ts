@@ -63,7 +63,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'at most the data is protected',
     'etcd requires a password or a client certificate, and etcd-guard may not read that Secret. Auto-protect has therefore created an EtcdGuard that never connects to etcd, and keeps only the data. If its condition DeletionProtected is True, the PVCs and their namespace have deletion protection. The leader and the quorum are not protected: any pod can be deleted or evicted (docs/protect/auto-protect.md#with-and-without-credentials).',
     ...FULL_PROTECTION_STEPS,
-    'If autoProtect.secrets is on already, the credentials were not found or were rejected. The Events say why: `kubectl describe statefulset NAME -n NS`.',
+    'If etcd-guard may read all Secrets already, the credentials were not found or were rejected. The Events say why: `kubectl describe statefulset NAME -n NS`.',
   ],
   NamespaceNotLabelled: [
     'nothing is protected',
@@ -124,7 +124,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'The members reject the user, or require authentication.',
     "If etcd's user has a password, set the user and the password in spec.members.auth (docs/reference/etcdguard.md#add-a-password).",
     `If etcd's user logs in by certificate, as in kamaji-etcd, the EtcdGuard needs that certificate. To find it, ${LOCAL_INIT}.`,
-    'Keep the EtcdGuard, because it may protect PVCs. autoProtect.secrets=true does not change an EtcdGuard that you have applied yourself.',
+    'Keep the EtcdGuard, because it may protect PVCs. Letting etcd-guard read all Secrets does not change an EtcdGuard that you have applied yourself.',
   ],
   NotInForceNotAsked: [
     NOT_IN_FORCE,

@@ -154,21 +154,7 @@ type VoterShortage = Omit<PodDenial, 'why'> & { readonly cause: string; readonly
 function describeShortageInCluster(context: MessageContext): VoterShortage {
   const { voters = 0, expectedVoters = 0 } = context.view ?? {};
   const hasLostVoters = voters < expectedVoters;
-  if (voters <= 2 && !hasLostVoters) {
-    const cause = `a cluster of ${voters === 1 ? 'one voter' : 'two voters'} can spare none`;
-    const cure = findDeletedOwnerAdvice(context.situation);
-    // With that policy, only the risk to the PVC stands in the way.
-    if (cure !== null && context.guard?.policy.quorum === 'Warn') return { cause, next: [cure] };
-    return {
-      cause,
-      next: [
-        ...(cure === null ? [] : [cure]),
-        findRemovedMemberAdvice(context) ??
-          buildAddMembersAdvice('add members until there are three', context.situation.pods),
-      ],
-      offersOverride: true,
-    };
-  }
+  if (voters <= 2 && !hasLostVoters) return describeSmallCluster(voters, context);
   const { causes, next, isTransient } = describeMissingVoters(context);
   if (voters > 2 && !isBelowExpectedQuorum(context)) return { cause: causes.join('; '), next, isTransient };
   const tooFewMembers = `only ${voters} of ${expectedVoters} expected voters are members`;
@@ -178,6 +164,17 @@ function describeShortageInCluster(context: MessageContext): VoterShortage {
     next: [...next, buildWaitForVotersAdvice(context), [lowerExpectedAdvice]],
     offersOverride: true,
   };
+}
+
+function describeSmallCluster(voters: number, context: MessageContext): VoterShortage {
+  const cause = `a cluster of ${voters === 1 ? 'one voter' : 'two voters'} can spare none`;
+  const cure = findDeletedOwnerAdvice(context.situation);
+  // With that policy, only the risk to the PVC stands in the way.
+  if (cure !== null && context.guard?.policy.quorum === 'Warn') return { cause, next: [cure] };
+  const grow =
+    findRemovedMemberAdvice(context) ??
+    buildAddMembersAdvice('add members until there are three', context.situation.pods);
+  return { cause, next: cure === null ? [grow] : [cure, grow], offersOverride: true };
 }
 
 /** Returns `text`, the advice to add members, unless the next start of a pod would drop them again. */

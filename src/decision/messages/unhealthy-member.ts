@@ -2,7 +2,7 @@ import type { Advice } from '../../text/denial.ts';
 import { findRejectedSetting } from '../cause.ts';
 import { getMemberName, type MemberView, isLeader } from '../cluster-view.ts';
 import type { MessageContext } from '../rule-context.ts';
-import { findCause } from '../situation.ts';
+import { findCause, type PodFacts, type StatefulSetState } from '../situation.ts';
 import { formatGuardName, formatRetrySuffix } from './format.ts';
 import { listProxyAdvice } from './proxy.ts';
 import { buildCertificateAdvice, buildCredentialsAdvice } from './rejected-credentials.ts';
@@ -73,9 +73,7 @@ export function buildEndedLogAdvice(pod: string, container: string, namespace: s
 /** Advises deleting a pod that has an outdated template. Returns null for any other pod, or if its data would be lost. */
 export function buildOutdatedPodAdvice(pod: string, { guard, situation }: MessageContext): Advice | null {
   const set = guard?.statefulSets?.find(({ outdatedPods }) => outdatedPods?.includes(pod));
-  if (guard === null || set?.templateUpdate === undefined) return null;
-  const isClaimAtRisk = situation.pods.some(({ name, dataAtRisk }) => name === pod && dataAtRisk !== undefined);
-  if (isClaimAtRisk || set.podsLosingData?.includes(pod)) return null;
+  if (guard === null || set?.templateUpdate === undefined || wouldLoseData(pod, set, situation.pods)) return null;
   const partition = `'{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}'`;
   const needsPartition = set.templateUpdate === 'NeedsPartition';
   const caveat = ` (this sets partition to 0: see ${formatRepairLink('update-the-chart-or-the-manifests')})`;
@@ -86,4 +84,8 @@ export function buildOutdatedPodAdvice(pod: string, { guard, situation }: Messag
     `if the new template fixes ${pod}, delete that pod: it has the old one, and the rollout does not get to it${needsPartition ? caveat : ''}`,
     commands.map((args) => `kubectl ${args} -n ${guard.namespace}`).join(' && '),
   ];
+}
+
+function wouldLoseData(pod: string, { podsLosingData = [] }: StatefulSetState, pods: readonly PodFacts[]): boolean {
+  return podsLosingData.includes(pod) || pods.some(({ name, dataAtRisk }) => name === pod && dataAtRisk !== undefined);
 }

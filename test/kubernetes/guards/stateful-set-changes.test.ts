@@ -53,14 +53,25 @@ function reviewDeletion(pod: string): Promise<string> {
   return review(buildDeletion(api.at('Pod', pod)));
 }
 
-describe('at 0 replicas, with etcd-2 gone already, the deletion of etcd-1', () => {
-  function scaleToZero(buildSpec: BuildSpec, policy: object = {}): void {
-    start(PODS, buildSpec, { shutdown: 'Allow', ...policy });
-    api.put(statefulSetObject('etcd', 0));
-    api.remove('Pod', 'etcd-2');
-    etcd.stop('etcd-2');
-  }
+function scaleToZero(buildSpec: BuildSpec, policy: object = {}): void {
+  start(PODS, buildSpec, { shutdown: 'Allow', ...policy });
+  api.put(statefulSetObject('etcd', 0));
+  api.remove('Pod', 'etcd-2');
+  etcd.stop('etcd-2');
+}
 
+function holdRollout(buildSpec: BuildSpec, status: PodOptions['status'] = {}): void {
+  const labels = { app: 'etcd', 'controller-revision-hash': 'old' };
+  start(PODS, buildSpec, {}, { labels });
+  api.put(podObject('etcd-0', { owner: 'etcd', labels, spec: buildSpec('etcd-0'), status }));
+  const spec = { replicas: 3, updateStrategy: { type: 'RollingUpdate' } };
+  api.put({ ...statefulSetObject('etcd', 3), spec, status: { updateRevision: 'new' } });
+  etcd.stop('etcd-0');
+}
+
+const inState = (state: object, phase: string) => ({ phase, containerStatuses: [{ name: 'etcd', state }] });
+
+describe('at 0 replicas, with etcd-2 gone already, the deletion of etcd-1', () => {
   test('is denied on emptyDirs, with the ways back and on', async () => {
     scaleToZero(onEmptyDir);
     const denial = await reviewDeletion('etcd-1');
@@ -110,17 +121,6 @@ describe('at 0 replicas, with etcd-2 gone already, the deletion of etcd-1', () =
 describe('a rollout that is held up by etcd-0, which has the old template', () => {
   const ADVICE =
     /if the new template fixes etcd-0.*\n {2}kubectl patch statefulset etcd .*"partition":0.* && kubectl delete pod etcd-0 /;
-
-  function holdRollout(buildSpec: BuildSpec, status: PodOptions['status'] = {}): void {
-    const labels = { app: 'etcd', 'controller-revision-hash': 'old' };
-    start(PODS, buildSpec, {}, { labels });
-    api.put(podObject('etcd-0', { owner: 'etcd', labels, spec: buildSpec('etcd-0'), status }));
-    const spec = { replicas: 3, updateStrategy: { type: 'RollingUpdate' } };
-    api.put({ ...statefulSetObject('etcd', 3), spec, status: { updateRevision: 'new' } });
-    etcd.stop('etcd-0');
-  }
-
-  const inState = (state: object, phase: string) => ({ phase, containerStatuses: [{ name: 'etcd', state }] });
 
   test('gets the commands that update etcd-0, although its container runs', async () => {
     holdRollout(claimingSpec);
