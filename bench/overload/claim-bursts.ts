@@ -13,7 +13,7 @@ import { createClaim, createEtcd, forEachNumber } from '../tenants.ts';
 import { interleave, type Version } from '../versions.ts';
 import { MANY_GUARDS, reportClaimBursts, type ClaimBurstRun } from './claim-burst-report.ts';
 import { sendDeletions } from './deletions.ts';
-import { restartAndSettle } from './fleet.ts';
+import { CHECK_INTERVAL_MS, restartAndSettle } from './fleet.ts';
 
 /** By then, the burst has reached the replica's listen queue. */
 const LATECOMER_MS = 1_000;
@@ -73,6 +73,8 @@ async function measureVersion(bench: Bench, version: Version, millicores: number
       await installation.waitUntilHealthy(clusters);
       await restartAndSettle(installation, program, clusters);
       const { title, guards } = burst;
+      // Otherwise the CPU time would be mostly that of a new replica's frequent checks.
+      if (guards !== undefined) await delay(CHECK_INTERVAL_MS);
       runs.push({ version, title, guards, ...(await sendBurst(installation, burst, millicores)) });
     }
     return runs;

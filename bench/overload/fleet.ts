@@ -8,6 +8,8 @@ import { createEtcd, forEachNumber } from '../tenants.ts';
 
 /** Time for a replica to finish its start-up work. */
 export const SETTLE_MS = 3_000;
+/** The interval of checks at rest. For as long after a change or a replica's start, a cluster is checked more often. */
+export const CHECK_INTERVAL_MS = 30_000;
 
 /** The pods of a burst, in many etcd clusters with a namespace each. One real etcd plays all of the clusters. */
 export interface Fleet {

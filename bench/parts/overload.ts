@@ -6,7 +6,7 @@ import { measureBurst } from '../overload/burst.ts';
 import { reportComparison, type ComparedBurst } from '../overload/comparison.ts';
 import { reportDeletions } from '../overload/deletion-report.ts';
 import { measureDeletions, type DeletionBurst } from '../overload/deletions.ts';
-import { growFleet, resetFleet, SETTLE_MS, type Fleet } from '../overload/fleet.ts';
+import { growFleet, resetFleet, CHECK_INTERVAL_MS, SETTLE_MS, type Fleet } from '../overload/fleet.ts';
 import { measureRepeatedDeletions } from '../overload/repeated-deletions.ts';
 import { report, type FleetResult } from '../overload/report.ts';
 import { calibrateSlowCpu } from '../overload/slow-cpu.ts';
@@ -14,8 +14,6 @@ import { readProcessorMs } from '../process-figures.ts';
 import type { PartResult } from '../result.ts';
 import { interleave } from '../versions.ts';
 
-/** The interval of checks at rest. For as long after a change, a cluster is checked more often. */
-const CHECK_INTERVAL_MS = 30_000;
 const DISTANT_API_DELAY_MS = 20;
 /** With less, the CPU would limit the rate, and hide what the distance to the API server costs. */
 const WHOLE_CPU_MILLICORES = 1_000;
