@@ -49,8 +49,7 @@ describe('a replacement', () => {
       [
         [patch, patch],
         ['moveLeader', 'retainVolume', 'removeMember', 'deleteClaim', deletePod],
-        // The next pod was created before the old PVC had gone.
-        [deletePod, 'addMember'],
+        ['addMember'],
         ['labelPod', patch, patch],
       ].flat(),
     );

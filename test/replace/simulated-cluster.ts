@@ -216,7 +216,12 @@ export class SimulatedCluster {
   }
 
   #syncStatefulSet(): void {
-    for (const name of this.podNames) if (this.findPod(name) === undefined) this.#createPod(name);
+    for (const name of this.podNames) {
+      const pod = this.findPod(name);
+      if (pod === undefined) this.#createPod(name);
+      // The controller also creates the missing PVCs of a Pending pod.
+      else if (pod.claims === null) this.#createMissingClaims(name);
+    }
     if (this.observed.spec.updateStrategy?.type === 'RollingUpdate') this.#rollOut();
     if (this.observed.generation === this.generation) return;
     this.observed = { generation: this.generation, spec: this.spec };
@@ -238,13 +243,16 @@ export class SimulatedCluster {
     return (this.spec.volumeClaimTemplates ?? []).map(({ metadata }) => `${metadata?.name}-${pod}`);
   }
 
-  #createPod(name: string): void {
-    // As before Kubernetes 1.27, a PVC is created only together with a pod.
-    for (const claim of this.#listClaimNames(name)) {
+  #createMissingClaims(pod: string): void {
+    for (const claim of this.#listClaimNames(pod)) {
       if (this.claims.some((other) => other.name === claim)) continue;
       const identity = { name: claim, uid: `claim-${++this.#serial}` };
       this.claims.push({ ...identity, volume: this.#bind(identity), isTerminating: false });
     }
+  }
+
+  #createPod(name: string): void {
+    this.#createMissingClaims(name);
     this.pods.push({
       name,
       uid: `pod-${++this.#serial}`,

@@ -23,7 +23,7 @@ import {
   recordStrategy,
   type EditStep,
 } from './edits.ts';
-import { findClaim, findPod, isScheduled, isTerminating, type Observation } from './observation.ts';
+import { findPod, isScheduled, isTerminating, type Observation } from './observation.ts';
 import { readLivePod } from './pod.ts';
 import {
   findPodToDelete,
@@ -128,7 +128,7 @@ function replace(record: ReplaceRecord, progress: Progress, observation: Observa
       ...findDeletionAfterRemoval(record, observation, template),
     };
   // It is added last. Otherwise a restarting container could join on the volume that is being deleted.
-  const step = deleteOld(record, observation, template) ?? waitForNewPod(observation, template);
+  const step = deleteOld(record, observation, template) ?? waitForNewPod(observation);
   return step ?? (template.scriptAddsMember ? wait({ kind: 'script' }) : { kind: 'add-member', via });
 }
 
@@ -178,12 +178,10 @@ function deletePod(pod: Pod, claims: readonly Claim[], { lostNode }: Observation
   return claims.length > 0 ? { kind: 'delete', claims, pod: null } : wait({ kind: 'old-pod' });
 }
 
-function waitForNewPod(observation: Observation, { claims }: MemberTemplate): Step | null {
+function waitForNewPod(observation: Observation): Step | null {
   const pod = findPod(observation);
   if (pod === undefined || isTerminating(pod)) return wait({ kind: 'new-pod' });
   if (isScheduled(pod)) return null;
-  // Before 1.27, Kubernetes creates a missing PVC only together with a new pod.
-  if (claims.some((name) => findClaim(observation, name) === undefined)) return { kind: 'delete', claims: [], pod };
   return wait({ kind: 'node', detail: pod.status?.conditions?.find(({ type }) => type === 'PodScheduled')?.message });
 }
 

@@ -275,12 +275,9 @@ function listDeletions(unreachable: readonly Unreachable[], { kubectl }: Target)
     ]),
     // Delete the pods last. Otherwise the replacement pods would use the old PVCs again.
     ...onLostNodes.flatMap((pod) => [`annotate ${pod} ${breakGlass}`, `delete ${pod} --force --wait=false`]),
-    // Older versions of Kubernetes create a missing PVC only together with a new pod.
-    ...unreachable.filter(hasDeadClaims).map(({ pod }) => `delete ${selectPod(pod, '')} --wait=false`),
   ].map((command) => `${kubectl} ${command}`);
 }
 
-/** An empty node name selects the pod only while it is not scheduled. */
 function selectPod(name: string, node: string): string {
   return `pod --field-selector ${quoteForShell(`metadata.name=${name},spec.nodeName=${node}`)}`;
 }
