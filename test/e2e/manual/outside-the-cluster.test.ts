@@ -126,7 +126,7 @@ test(
         return { containers: [container], volumes: [{ name: 'tools', emptyDir: {} }] };
       },
     });
-    const setting = readInlineCode('docs/limits.md', 'readOnly');
+    const setting = readInlineCode('docs/protect/deletion-protection.md', 'readOnly');
     const readStatus = () => checkout.show('etcd-guard status scripted -n default');
     await expect.poll(readStatus, POLL).toContain(setting);
 
