@@ -72,7 +72,7 @@ test("the kustomize patch sends the changes of one more kind to the locks' webho
 });
 
 test('another match condition exempts a user from the fallback policy', async () => {
-  const value = parse(readInlineCode('docs/operate/guard-down.md', '{name: not-'));
+  const value = parse(readInlineCode('docs/operate/overrides.md', '{name: not-'));
   const patch = stringify([{ op: 'add', path: '/spec/matchConditions/-', value }]);
   const kustomization = {
     resources: ['deploy/overlays/webhook/fail-open'],
