@@ -186,10 +186,11 @@ describe('pasted commands', () => {
 
   test("keep the namespaces protected if the deletion of auto-protect's EtcdGuards is declined", async () => {
     await install();
-    const metadata = { name: 'found', labels: { 'etcd-guard.io/made-by': 'auto-protect' } };
+    await paste('kubectl create namespace found');
+    const metadata = { name: 'found', namespace: 'found', labels: { 'etcd-guard.io/made-by': 'auto-protect' } };
     const spec = { selector: { matchLabels: { app: 'found' } } };
     await api.apply({ apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', metadata, spec });
-    await paste('kubectl label namespace default etcd-guard.io/protect=auto');
+    await paste('kubectl label namespace found etcd-guard.io/protect=auto');
     const block = readBlock('docs/protect/auto-protect.md:remove-guards');
     await paste(`{ ${block.trim()}; } || true`);
     expect(await exists('namespaces -l etcd-guard.io/protect=auto')).toBe(true);

@@ -154,7 +154,7 @@ test('the commands of docs/install/audit-mode.md for kustomize switch to audit m
   await expect.poll(deleteLeader, POLL).toEqual(reported('(LeaderProtected): etcd-0 is labelled'));
   expect(await readArguments()).toBe('["serve","--mode=audit"]');
   const denying = (await readAdmission()).split('\n').filter((line) => /"(?:Fail|Deny)"/.test(line));
-  expect(denying.filter((line) => !line.startsWith('auto-protect-'))).toEqual([]);
+  expect(denying.filter((line) => !/^(auto-protect-|ca-bundle\.)/.test(line))).toEqual([]);
 
   await paste('kubectl apply -k local');
   expect([await readAdmission(), await readArguments()]).toEqual([enforcing, '["serve"]']);

@@ -131,8 +131,9 @@ describe('with the default installation', { timeout: 180_000 }, () => {
   test('status says that an etcd whose Ready members have never answered is not protected yet', async () => {
     await upgraded.runEtcd('closed');
     await expect.poll(() => readReason('closed'), POLL).toMatch(/^NotInForce/);
+    await checkout.paste('kubectl wait etcdguard/etcd -n closed --for=condition=DeletionProtected');
     const output = await showStatus('-n closed');
-    expect(output).toContain('closed/etcd: This etcd is not protected yet');
+    expect(output).toContain('closed/etcd: The leader and the quorum of this etcd are not protected yet');
     expect(await checkout.paste(find(/kubectl describe [^`]*/, output))).toContain('has ever been seen');
   });
 
@@ -158,7 +159,7 @@ describe('with the default installation', { timeout: 180_000 }, () => {
 
   test("the latest release's CRD stores the conditions, and its program takes the status over", async () => {
     const chart = await upgraded.unpackReleasedChart();
-    await upgraded.paste(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-then-reuse-values`);
+    await upgraded.paste(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values`);
     await annotate('pod/etcd-1 etcd-guard.io/break-glass=lost');
     await checkout.paste('kubectl wait etcdguard/etcd -n shop --for=condition=OverridesEnded=False');
     await cluster.stopReplica();

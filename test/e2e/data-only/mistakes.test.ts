@@ -110,6 +110,8 @@ test.concurrent.for(BARRIERS)(
       spec: {
         selector: { matchLabels: { 'app.kubernetes.io/instance': 'etcd' } },
         members: { auth: { secretName: 'not-granted' } },
+        // As init writes it. The EtcdGuard brings its namespace the label, so Deny would keep the StatefulSet.
+        policy: { unknown: 'AllowUntilSeen' },
       },
     };
     const etcd = await cluster.install({ barrier, replicas: 1, extraObjects: [guard] });

@@ -8,11 +8,12 @@ import { runInShell } from './shell.ts';
 
 /**
  * Wraps the real kubectl, and imitates the commands that need a kubelet. `exec` runs on this machine, also for
- * etcd-guard's own pod. `logs` prints the local etcd-guard's log, and `top` reports nothing.
+ * etcd-guard's own pod. `logs` prints the local etcd-guard's log, and `top` reports nothing. The plugin is installed.
  */
 const KUBECTL = `#!/usr/bin/env bash
 case " $* " in
   ' exec -n etcd-guard deploy/etcd-guard -- etcd-guard '*) shift 6; exec "$NODE" "$PROGRAM" "$@" ;;
+  ' etcd-guard '*) shift; exec "$NODE" "$PROGRAM" "$@" ;;
   *' exec '*)
     address=MEMBER_$(grep -oE '[a-z]+-[0-9]+ (-c [a-z]+ )?-- ' <<<"$*" | tr -cd 0-9)
     while [ "$1" != -- ]; do shift; done
