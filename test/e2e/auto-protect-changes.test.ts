@@ -528,7 +528,7 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     await site.waitForGuard({ spec });
   });
 
-  test('does not block the uninstall of an etcd that never answered, but keeps its PVCs', async () => {
+  test('does not block the uninstall of an etcd that never came up', async () => {
     const etcd = await startOwnEtcd();
     const site = await Installation.prepare('never-up', etcd);
     const manifest = buildStatefulSet(etcd);
@@ -536,16 +536,11 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     // Pods without a readiness probe are Ready, so a guard is made.
     await cluster.run('never-up', manifest, etcd);
     await site.waitForEvent('NotReached');
-    // Nothing tells such pods from working members behind a NetworkPolicy.
-    const tryDeleteClaim = () => site.tryDelete(`persistentvolumeclaims/${CLAIMS[0]}`);
-    await expect.poll(tryDeleteClaim, POLL).toContain('Reason: DeletionProtected');
     await site.uninstall();
-    expect(await admin.list(`${site.core}/pods`)).toEqual([]);
-    expect(await tryDeleteClaim()).toContain('Reason: DeletionProtected');
-
-    await admin.patch(`${site.guards}/etcd`, { spec: { policy: { deletionProtection: false } } });
-    await waitForMatch(() => site.listGuardNames(), []);
+    // The guard has recorded the PVCs of the Ready pods, so it is deleted with them.
     for (const claim of CLAIMS) await admin.delete(`${site.claims}/${claim}`);
+    await waitForMatch(() => site.listGuardNames(), []);
+    expect(await admin.list(`${site.core}/pods`)).toEqual([]);
   });
 });
 
