@@ -138,6 +138,7 @@ function renameText(text: string): string {
   return (
     text
       .replaceAll(/\betcd-(?=\d)/g, 'db-member-')
+      .replaceAll(/(?<=^StatefulSet |scale statefulset )etcd\b/g, 'db-member')
       // The cluster id c1 looks like a member id.
       .replaceAll(/(?<!answer have |cluster id )\b(?=(?:[a-f]1|1[0-2]1)\b)/g, '7')
   );
@@ -147,10 +148,12 @@ function renameScene({ situation, answers, proof }: Scene): Scene {
   const renameEntries = <T>(map: ReadonlyMap<string, T>, of: (value: T) => T): Map<string, T> =>
     new Map([...map].map(([pod, value]) => [renamePod(pod), of(value)]));
   const { target, pods, reservations } = situation;
+  // A StatefulSet's pods are named after it.
+  const statefulSet = target.scaledToZero && { scaledToZero: { ...target.scaledToZero, name: 'db-member' } };
   return {
     situation: {
       ...situation,
-      target: { ...target, name: renamePod(target.name) },
+      target: { ...target, ...statefulSet, name: renamePod(target.name) },
       pods: pods.map((pod) => ({ ...pod, name: renamePod(pod.name) })),
       reservations: reservations.map((entry) => ({
         ...entry,
