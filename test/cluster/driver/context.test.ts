@@ -36,3 +36,15 @@ test('KUBECTL chooses the context if there is no --context', { timeout: 60_000 }
   const { calls } = await start('restore-judge', ['--seeds', '1'], '--context throwaway');
   expect(calls).toMatch(/^--context throwaway config view/);
 });
+
+test('kubectl finds the plugin of a suite that another suite has started', { timeout: 60_000 }, async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'etcd-guard-context-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const kubectl = join(directory, 'kubectl');
+  writeFileSync(kubectl, '#!/bin/sh\n[ "$1" = config ] || exec kubectl-etcd_guard\n', { mode: 0o755 });
+  const { stdout } = await execa(process.execPath, [join(import.meta.dirname, 'nested-suite.ts')], {
+    env: { TMPDIR: directory, KUBECTL: kubectl },
+    reject: false,
+  });
+  expect(stdout).toContain('the plugin ran');
+});

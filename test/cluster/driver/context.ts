@@ -16,12 +16,13 @@ export function addToPath(name: string, script: string): void {
   writeFileSync(join(directory, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
 }
 
-const getPluginDirectory = (): string => join(getScope().directory, 'plugins');
-
-/** Makes a shell script the command `kubectl etcd-guard`. Call it in the scope that has pinned kubectl. */
+/** Makes a shell script the command `kubectl etcd-guard`. */
 export function addKubectlPlugin(script: string): void {
-  mkdirSync(getPluginDirectory(), { recursive: true });
-  writeFileSync(join(getPluginDirectory(), 'kubectl-etcd_guard'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  const directory = join(getScope().directory, 'plugins');
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, 'kubectl-etcd_guard'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  // Not in the PATH, which each pinned kubectl resets, also that of a suite that has started this one.
+  process.env['TEST_KUBECTL_PLUGINS'] = directory + delimiter;
 }
 
 /** Returns the path that scripts/NAME.sh prints, after fetching the program if need be. */
@@ -57,8 +58,7 @@ async function pin(program: string, words: readonly string[]): Promise<void> {
   }
   // With the former PATH, since the program may itself run `kubectl`.
   const command = [program, ...omitChoiceOfContext(words)].map(quote).join(' ');
-  const path = [getPluginDirectory(), process.env['PATH']].join(delimiter);
-  addToPath('kubectl', `PATH=${quote(path)} exec ${command} "$@"`);
+  addToPath('kubectl', `PATH="$TEST_KUBECTL_PLUGINS"${quote(process.env['PATH'] ?? '')} exec ${command} "$@"`);
 }
 
 /** The pinned kubeconfig replaces these flags. Others, such as `--as`, are not part of it. */
