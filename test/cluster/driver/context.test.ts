@@ -4,12 +4,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 
-/** Runs a suite with a kubectl that records its arguments and fails, so that no cluster is contacted. */
-async function start(suite: string, args: readonly string[], kubectlArgs = '') {
+function fakeKubectl(script: string) {
   const directory = mkdtempSync(join(tmpdir(), 'etcd-guard-context-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const kubectl = join(directory, 'kubectl');
-  writeFileSync(kubectl, '#!/bin/sh\necho "$*" >>"$0.calls"\nexit 1\n', { mode: 0o755 });
+  writeFileSync(kubectl, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  return { directory, kubectl };
+}
+
+/** Runs a suite with a kubectl that records its arguments and fails, so that no cluster is contacted. */
+async function start(suite: string, args: readonly string[], kubectlArgs = '') {
+  const { directory, kubectl } = fakeKubectl('echo "$*" >>"$0.calls"; exit 1');
   writeFileSync(`${kubectl}.calls`, '');
   const { exitCode } = await execa(process.execPath, [join(import.meta.dirname, '..', suite, 'main.ts'), ...args], {
     env: { TMPDIR: directory, KUBECTL: `${kubectl} ${kubectlArgs}` },
@@ -38,10 +43,7 @@ test('KUBECTL chooses the context if there is no --context', { timeout: 60_000 }
 });
 
 test('kubectl finds the plugin of a suite that another suite has started', { timeout: 60_000 }, async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'etcd-guard-context-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  const kubectl = join(directory, 'kubectl');
-  writeFileSync(kubectl, '#!/bin/sh\n[ "$1" = config ] || exec kubectl-etcd_guard\n', { mode: 0o755 });
+  const { directory, kubectl } = fakeKubectl('[ "$1" = config ] || exec kubectl-etcd_guard');
   const { stdout } = await execa(process.execPath, [join(import.meta.dirname, 'nested-suite.ts')], {
     env: { TMPDIR: directory, KUBECTL: kubectl },
     reject: false,
