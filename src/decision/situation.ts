@@ -91,11 +91,16 @@ export interface StatefulSetState extends OrdinalRange {
   readonly templateUpdate?: TemplateUpdate | undefined;
 }
 
+/** How an EtcdGuard asks etcd: with the etcd client, or not at all, in which case it keeps only the data. */
+export type EtcdAccess = 'client' | 'none';
+
 /** An EtcdGuard that selects the pod. */
 export interface GuardForRules {
   readonly namespace: string;
   readonly name: string;
   readonly policy: Policy;
+  /** Defaults to `client`. */
+  readonly access?: EtcdAccess;
   /** Set if the EtcdGuard is suspended because etcd is being shut down on purpose. */
   readonly suspended?: true;
   /** Set only if it is certain that no quorum of this cluster has ever been seen. */

@@ -9,7 +9,7 @@ import {
   buildUnknownCondition,
   type ConditionState,
 } from '../kubernetes/api/metav1.ts';
-import { findDataOnlyGap } from './data-only.ts';
+import { buildDataOnlyGap } from './data-only.ts';
 import type { Leftovers } from './leftovers/leftovers.ts';
 import { describeMissedNames } from './missed-names.ts';
 import type { Placement } from './placement.ts';
@@ -51,9 +51,10 @@ export function buildAcceptedCondition(resolved: GuardWithContext): AcceptedCond
   if (guard === null) return buildFalseCondition('Invalid', problem);
   if (guard.spec.suspend === true) return checkOverlap(resolved) ?? buildSuspendedCondition();
   // Its namespace lacks the label on purpose, so this comes before the other gaps.
-  const dataOnlyGap = findDataOnlyGap(resolved.object, resolved.unprotectedClaims);
-  if (dataOnlyGap !== null)
-    return checkOverlap(resolved) ?? buildFalseCondition(dataOnlyGap.reason, dataOnlyGap.message);
+  if (resolved.cluster.guard.access === 'none') {
+    const { reason, message } = buildDataOnlyGap(resolved.object, resolved.unprotectedClaims);
+    return checkOverlap(resolved) ?? buildFalseCondition(reason, message);
+  }
   if (protectionGap !== null) return buildFalseCondition(protectionGap.reason, protectionGap.message);
   if (snapshot === null) return buildUnknownCondition('PodsNotRead', "its pods can't be read");
   if (snapshot.livePods.length === 0) {

@@ -1,20 +1,18 @@
 import { describeLocalInit } from '../decision/messages/guard-command.ts';
 import type { KubernetesObject } from '../kubernetes/api/api.ts';
-import { isDataOnly } from '../kubernetes/guards/data-only.ts';
 import { listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import { describeChartUpgrade } from '../text/chart-value.ts';
 
 /**
- * Says what a data-only guard protects, and what it doesn't. Returns null for any other guard. Only stored records
- * count, because the admission policy sees no others, and an outdated CRD rejects them. `unprotected` has the
- * uids of the claims that deletion protection does not keep.
+ * Says what a guard with the access `none` protects, and what it doesn't. Only stored records count, because the
+ * admission policy sees no others, and an outdated CRD rejects them. `unprotected` has the uids of the claims that
+ * deletion protection does not keep.
  */
-export function findDataOnlyGap(
+export function buildDataOnlyGap(
   object: KubernetesObject,
   unprotected: ReadonlyMap<string, unknown> = new Map(),
-): ProtectionGap | null {
-  if (!isDataOnly(object)) return null;
+): ProtectionGap {
   const { namespace = '', name } = object.metadata;
   const protection = listProtectedClaims(object).some(({ uid }) => !unprotected.has(uid))
     ? 'it keeps only the data, and does not protect the leader or the quorum'

@@ -96,7 +96,7 @@ export function overrideIfUnprotected(
   protectionGap: ProtectionGap | null,
 ): DryRunResult {
   if (protectionGap === null || result.guard === null || result.reason === 'NotGuarded') return result;
-  if (protectionGap.reason === 'NeedsSecrets') return explainDataOnly(result, pod, protectionGap);
+  if (result.guard.access === 'none') return explainDataOnly(result, pod, protectionGap);
   return isUnprotected(pod, protectionGap) ? explainGap(result, pod, protectionGap) : result;
 }
 

@@ -14,6 +14,7 @@ import {
   type ObservedMember,
   type WorkloadConditions,
 } from './cluster-status.ts';
+import { buildDataOnlyGap } from './data-only.ts';
 import { buildDeletionProtectedCondition } from './deletion-protection.ts';
 import { buildInForceCondition } from './in-force.ts';
 import { NO_LEFTOVERS } from './leftovers/leftovers.ts';
@@ -29,15 +30,14 @@ import { buildAcceptedCondition, type GuardWithContext } from './accepted-condit
  */
 export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
   const { object, cluster, snapshot, protectionGap, leftovers = NO_LEFTOVERS } = resolved;
-  const accepted = buildAcceptedCondition(resolved);
-  const { reason, message } = accepted;
   return {
     object,
     cluster,
     pods: (snapshot?.livePods ?? []).toSorted((a, b) => compareNames(a.name, b.name)),
-    protectionGap: reason === 'NeedsSecrets' ? { reason, message } : protectionGap,
+    protectionGap:
+      cluster.guard.access === 'none' ? buildDataOnlyGap(object, resolved.unprotectedClaims) : protectionGap,
     leftovers,
-    accepted,
+    accepted: buildAcceptedCondition(resolved),
     buildStatus: (roundResult, now) => buildGuardStatus(resolved, roundResult, now),
     readDirectoryNotes: () => readDirectoryNotes(snapshot),
   };

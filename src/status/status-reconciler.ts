@@ -8,7 +8,6 @@ import { toObjectKey, parseObjectKey, type NamespacedName } from '../kubernetes/
 import { matchesLabels, mayOverlap } from '../kubernetes/guards/label-selector.ts';
 import { onApiError, toApiError, type KubernetesObject, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
 import type { ClusterReader, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import { isDataOnly } from '../kubernetes/guards/data-only.ts';
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
@@ -49,7 +48,7 @@ import {
 } from './intervals.ts';
 
 export interface ClusterMetrics extends Omit<GuardGauges, keyof NamespacedName> {
-  /** Null for a data-only guard. It never asks etcd, so its metrics must not say that there is no leader. */
+  /** Null if the guard does not ask etcd, because its metrics must not say that there is no leader. */
   readonly view: ClusterView | null;
   /** The last known number of voters, or null if it was never known. */
   readonly voters: number | null;
@@ -432,13 +431,9 @@ function mayOutdateAutoMadeGuards(guard: CachedGuard, oldGuard: CachedGuard): bo
   );
 }
 
-function toClusterMetrics(
-  { object, cluster }: ResolvedGuard,
-  view: ClusterView,
-  status: ClusterStatus,
-): ClusterMetrics {
+function toClusterMetrics({ cluster }: ResolvedGuard, view: ClusterView, status: ClusterStatus): ClusterMetrics {
   return {
-    view: isDataOnly(object) ? null : view,
+    view: cluster.guard.access === 'none' ? null : view,
     voters: status.voters,
     reservations: cluster.reservations.length,
     pods: cluster.pods.length,

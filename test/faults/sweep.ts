@@ -1,7 +1,7 @@
 /** Plays each scene once without a fault, and then again for each fault of each call to the API server or to etcd. */
 import { expect, onTestFinished, vi } from 'vitest';
 import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
-import { isDataOnly } from '../../src/kubernetes/guards/data-only.ts';
+import { getEtcdAccess } from '../../src/kubernetes/guards/etcd-access.ts';
 import { hasDeletionProtection } from '../../src/kubernetes/guards/deletion-protection.ts';
 import {
   getRawLedger,
@@ -64,7 +64,7 @@ function listState({ api }: GuardedStatefulSet, sinceMs: number): readonly strin
     ...(guard.metadata.ownerReferences ?? []).map(({ name }) => `owner ${name}`),
     ...Object.values(parseVolumeRecords(guard)).flatMap(({ claim, removed }) => (removed ? [] : `record ${claim}`)),
     ...Object.values(parseClaimOnlyRecords(guard)).map(({ claim, spare }) => `${spare ? 'spare' : 'kept'} ${claim}`),
-    ...(isDataOnly(guard) ? ['data-only'] : []),
+    ...(getEtcdAccess(guard) === 'none' ? ['data-only'] : []),
     ...Object.keys(getRawLedger(guard)).map((uid) => `reservation ${uid}`),
     ...listRecentEntries(guard, sinceMs).map((uid) => `recent ${uid}`),
     ...listTrial(guard),

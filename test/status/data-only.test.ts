@@ -44,6 +44,17 @@ describe.each([
     expect(notes).toEqual([]);
   });
 
+  test('status and check agree on a suspended EtcdGuard', async () => {
+    const { kubernetes, guards, readStatus } = setUp({ namespaceLabels });
+    kubernetes.merge('EtcdGuard', 'etcd', { spec: { suspend: true } });
+    const { item, isConclusive, text } = await readStatus();
+    expect(item?.pods.map(({ reason }) => reason)).toEqual(PODS.map(() => 'Suspended'));
+    expect(isConclusive).toBe(true);
+    expect(text).not.toContain("can't be queried");
+    const request = { guards, via: 'auto', operation: 'delete', printNote: () => undefined } as const;
+    expect(await dryRunByName('etcd-0', request)).toMatchObject({ decision: 'allow', reason: 'Suspended' });
+  });
+
   test('check allows the drain of a node with several members', async () => {
     const { guards } = setUp({ namespaceLabels });
     const pods = (await guards.find('default')).flatMap((snapshot) =>

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
-import { isDataOnly } from '../../src/kubernetes/guards/data-only.ts';
+import { getEtcdAccess } from '../../src/kubernetes/guards/etcd-access.ts';
 import { parseGuard } from '../../src/kubernetes/guards/guard-resource.ts';
 import { parseTrialRecord } from '../../src/kubernetes/guards/trial-record.ts';
 import { parseStoredRecords } from '../../src/kubernetes/guards/volume-records.ts';
@@ -110,7 +110,7 @@ describe.each(GUARDS.filter(({ name }) => name === 'locked'))(
       const guard = api.at('EtcdGuard', 'locked');
       const written = toRecord(guard['status']);
       expect(written['lastCheckTime']).not.toBe(stored['lastCheckTime']);
-      expect([isDataOnly(guard), pickLasting(written)]).toEqual([true, pickLasting(stored)]);
+      expect([getEtcdAccess(guard), pickLasting(written)]).toEqual(['none', pickLasting(stored)]);
     });
   },
 );

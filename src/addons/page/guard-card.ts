@@ -139,9 +139,9 @@ function describeVotersWithoutPod({ answers, pods, statefulSets = [] }: Observat
   return hasVotersWithoutPod({ answers, pods }) ? [`Its ${MAY_RUN_ELSEWHERE}.`] : [];
 }
 
-function describeProtectionGap({ protectionGap, status }: Observation): readonly string[] {
+function describeProtectionGap({ guard, protectionGap, status }: Observation): readonly string[] {
   if (protectionGap === null) return [];
-  if (protectionGap.reason !== 'NeedsSecrets') return [`Any of them can be deleted: ${protectionGap.message}`];
+  if (guard.access !== 'none') return [`Any of them can be deleted: ${protectionGap.message}`];
   // In audit mode, only the condition says that the data is not kept either.
   return status.conditions.flatMap(({ type, message }) => (type === 'Accepted' ? toSentence(message) : []));
 }

@@ -32,9 +32,9 @@ export const SHORT_REASONS: Readonly<Record<Reason, string>> = {
 /** Returns one short sentence on why deleting the pod now would be allowed or denied. */
 export function describeReason(
   { decision, reason, terminating, reserved }: PodVerdict,
-  { protectionGap }: Pick<Observation, 'protectionGap'>,
+  { guard, protectionGap }: Pick<Observation, 'guard' | 'protectionGap'>,
 ): string {
-  if (protectionGap?.reason === 'NeedsSecrets' && reason === 'NotGuarded')
+  if (guard.access === 'none' && reason === 'NotGuarded')
     return "etcd-guard can't check it without credentials, so it would be deleted even if etcd needs it.";
   if (protectionGap !== null && reason === 'Unverifiable')
     return 'etcd-guard is not asked about it, so it would be deleted even if etcd needs it.';
@@ -96,8 +96,8 @@ function describeOutage(view: Observation['view'], rows: readonly PodRow[]): str
   return leaderless ?? "Too few members answer: etcd is down, or etcd-guard can't reach them.";
 }
 
-function describeCluster({ failure, view, answers, accepted }: Observation, rows: readonly PodRow[]): string {
-  if (accepted.reason === 'NeedsSecrets') return "Its etcd can't be asked without credentials.";
+function describeCluster({ guard, failure, view, answers }: Observation, rows: readonly PodRow[]): string {
+  if (guard.access === 'none') return "Its etcd can't be asked without credentials.";
   if (failure !== null) return `Its etcd can't be asked: ${failure}.`;
   if (view === null) return 'Its etcd was not asked.';
   if (rows.length === 0) return 'No pod matches its selector.';

@@ -15,7 +15,7 @@ import {
   reviewLocally,
   overrideIfUnprotected,
 } from '../../status/dry-run.ts';
-import { findDataOnlyGap } from '../../status/data-only.ts';
+import { buildDataOnlyGap } from '../../status/data-only.ts';
 import { getRecordedMode } from '../../status/mode.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { describeError, isKubernetesError } from '../command.ts';
@@ -109,8 +109,8 @@ function readGuardObject({ namespace, name }: Guard, api: CommandApi): Promise<K
 }
 
 async function overrideIfDataOnly(result: DryRunResult, pod: PodSnapshot, api: CommandApi): Promise<DryRunResult> {
-  const object = result.guard?.neverSawQuorum === true ? await readGuardObject(result.guard, api) : null;
-  return overrideIfUnprotected(result, pod.name, object && findDataOnlyGap(object));
+  const object = result.guard?.access === 'none' ? await readGuardObject(result.guard, api) : null;
+  return overrideIfUnprotected(result, pod.name, object && buildDataOnlyGap(object));
 }
 
 async function dryRunDirectly({ pod, operation, guards }: DryRunRequest, api: CommandApi): Promise<DryRunResult> {

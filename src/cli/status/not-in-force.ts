@@ -4,12 +4,9 @@ import type { DisplayedStatus } from '../../status/cluster-status.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 
 /** Returns a note if the guard allows the deletions that it can't check, because it has never seen a quorum. */
-export function describeNotInForce(
-  { object, cluster, accepted }: GuardSnapshot,
-  shown: DisplayedStatus,
-): readonly string[] {
-  const { namespace, name, policy, neverSawQuorum } = cluster.guard;
-  if (policy.unknown !== 'AllowUntilSeen' || neverSawQuorum !== true || accepted.reason === 'NeedsSecrets') return [];
+export function describeNotInForce({ object, cluster }: GuardSnapshot, shown: DisplayedStatus): readonly string[] {
+  const { namespace, name, policy, neverSawQuorum, access } = cluster.guard;
+  if (policy.unknown !== 'AllowUntilSeen' || neverSawQuorum !== true || access === 'none') return [];
   // The stored condition comes first, because this machine may reach members that etcd-guard can't.
   const inForce = findInForce(parseGuardStatus(object)) ?? findInForce(shown);
   if (inForce?.status !== 'False') return [];

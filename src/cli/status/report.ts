@@ -117,7 +117,8 @@ export function buildGuardReport(observation: Observation): GuardReport {
     memberAnswers: view === null || hasAgreedMemberList ? null : memberAnswers,
     leaderless: view?.leader.kind === 'leaderless',
     notes: [
-      ...(keepsOnlyData(observation) ? [] : listObservationNotes(observation)),
+      // Where no member is asked, nothing has failed. The note on the condition Accepted says so.
+      ...(observation.guard.access === 'none' ? [] : listObservationNotes(observation)),
       ...failedChecks,
       ...(showsLastKnownVoters ? describeLastKnownVoters(object, Date.now()) : []),
     ],
@@ -125,14 +126,8 @@ export function buildGuardReport(observation: Observation): GuardReport {
   };
 }
 
-/** Such a guard never queries etcd, so nothing has failed. The note on its condition Accepted says so. */
-function keepsOnlyData({ accepted }: Observation): boolean {
-  return accepted.reason === 'NeedsSecrets';
-}
-
-function isConclusive(observation: Observation): boolean {
-  const { view, pods } = observation;
-  return (view?.memberListState === 'agreed' || keepsOnlyData(observation)) && pods.every(hasVerdict);
+function isConclusive({ guard, view, pods }: Observation): boolean {
+  return (view?.memberListState === 'agreed' || guard.access === 'none') && pods.every(hasVerdict);
 }
 
 /** Keeps only the fields that are printed in `pods`. */

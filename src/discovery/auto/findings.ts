@@ -3,6 +3,7 @@ import type { NamespacedName } from '../../kubernetes/guards/names.ts';
 import { formatNames } from '../../decision/messages/format.ts';
 import { describeLocalInit, formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { MESH_LINK } from '../../decision/messages/proxy.ts';
+import type { EtcdAccess } from '../../decision/situation.ts';
 import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
@@ -82,8 +83,8 @@ export interface Finding extends ReconcileResult {
   readonly involvedObject: ObjectReference;
   /** The number of the etcd's pods. */
   readonly podCount: number;
-  /** True if the etcd's guard is data-only. */
-  readonly isDataOnly?: boolean;
+  /** How the etcd's guard asks etcd. Absent if it has no guard, or one that uses the etcd client. */
+  readonly access?: EtcdAccess;
   /** True if the etcd's guard has never seen a quorum, but its deletion protection keeps PVCs. */
   readonly keepsOnlyData?: boolean;
 }

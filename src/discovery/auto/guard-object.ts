@@ -23,7 +23,7 @@ export interface DiscoveredFields {
   readonly handOff?: readonly string[];
   /** The revision of the etcd's pod settings (`FoundEtcd.revision`) when the connection was discovered. */
   readonly revision?: string | undefined;
-  /** The mark that `isDataOnly` reads. Like `revision`, it is stored only in the annotation. False removes it. */
+  /** The mark that `getEtcdAccess` reads. Like `revision`, it is stored only in the annotation. False removes it. */
   readonly dataOnly?: boolean | undefined;
 }
 

@@ -1,6 +1,6 @@
 import { ApiError, isTransient, orApiError } from '../../kubernetes/api/api.ts';
 import { formatNames } from '../../text/names.ts';
-import { isDataOnly } from '../../kubernetes/guards/data-only.ts';
+import { getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
 import { listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
 import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
 import type { Pod } from '../../objects/pod.ts';
@@ -181,17 +181,18 @@ class Reconciliation {
   }
 
   /** Says that data is kept only once PVCs are recorded, because the API server may reject the records. */
-  #describeGuard(etcd: FoundEtcd): Pick<Finding, 'isDataOnly' | 'keepsOnlyData'> {
+  #describeGuard(etcd: FoundEtcd): Pick<Finding, 'access' | 'keepsOnlyData'> {
     const { object, guard } = this.#findAutoGuard(etcd) ?? {};
     if (object === undefined || guard?.hasSeenQuorum !== false) return {};
     const keepsOnlyData = !this.#context.isAuditing && listProtectedClaims(object).length > 0;
-    return { ...(isDataOnly(object) && { isDataOnly: true }), ...(keepsOnlyData && { keepsOnlyData }) };
+    const access = getEtcdAccess(object);
+    return { ...(access !== 'client' && { access }), ...(keepsOnlyData && { keepsOnlyData }) };
   }
 
   /** Returns the state of an etcd whose namespace has too many pods or Secrets to read. Its guard is not changed. */
   async #getStateInLargeNamespace(etcd: FoundEtcd, error: ApiError): Promise<ReconcileResult | null> {
     const autoGuard = this.#findAutoGuard(etcd);
-    if (autoGuard === undefined || isDataOnly(autoGuard.object)) {
+    if (autoGuard === undefined || getEtcdAccess(autoGuard.object) === 'none') {
       const pods = getPodsOrTemplate(etcd);
       const needsGuard = await this.#needsGuard({ pods, replicas: etcd.replicas });
       return needsGuard ? { reason: 'NamespaceTooLarge', why: error.message, error } : null;
@@ -310,7 +311,7 @@ class Reconciliation {
     this.#context.backoff.recordPresent(etcd.object.metadata.uid);
     // `guard` is undefined if a user's edit has made the EtcdGuard's spec invalid. Its status already reports that.
     if (guard === undefined) return null;
-    if (isDataOnly(object)) return this.#updateDataOnlyGuard(etcd, { object, guard });
+    if (getEtcdAccess(object) === 'none') return this.#updateDataOnlyGuard(etcd, { object, guard });
     const namespaceLabelProblem = findNamespaceLabelProblem(this.#state);
     const state = namespaceLabelProblem ?? getGuardState(etcd.replicas === 0, guard, takeover);
     const { quorumPolicy, deletionProtection } = this.#context;

@@ -29,8 +29,8 @@ export function serveKubernetes(context: AddOnContext): RunningAddOn {
   const { idleGuards } = metrics.add(metricDescriptions);
   metrics.onScrape(() => {
     idleGuards.reset();
-    for (const { involvedObject, reason, isDataOnly } of getFindings()) {
-      if (IDLE_REASONS.has(reason) || isDataOnly)
+    for (const { involvedObject, reason, access } of getFindings()) {
+      if (IDLE_REASONS.has(reason) || access === 'none')
         idleGuards.set({ namespace: involvedObject.namespace, guard: involvedObject.name }, 1);
     }
   });

@@ -1,7 +1,7 @@
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { GuardSourceError } from '../../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
-import type { Guard, Policy } from '../../decision/situation.ts';
+import type { EtcdAccess, Guard, Policy } from '../../decision/situation.ts';
 import type { ConnectionSettings, EtcdCluster } from '../../etcd/types.ts';
 import { matchesLabels, formatSelector } from './label-selector.ts';
 import { isJobPod } from '../members/pod-facts.ts';
@@ -17,7 +17,7 @@ import {
   API_TIMEOUT_MS,
 } from '../api/api.ts';
 import { hasCredentials, hideHostNetworkIps, isAutoMade } from './auto-made.ts';
-import { DATA_ONLY_MESSAGE, isDataOnly } from './data-only.ts';
+import { getEtcdAccess, NO_ACCESS_MESSAGE } from './etcd-access.ts';
 import { ClaimCache } from '../members/claims.ts';
 import { Connections } from '../connections/connections.ts';
 import { readDataAtRisk, type DataRisk } from '../members/data-loss.ts';
@@ -69,6 +69,7 @@ export interface ClusterSnapshot extends LedgerSnapshot {
   readonly livePods: readonly LivePod[];
   /** True if the pods were read by name instead of listed, so that some might be missing. */
   readonly mayLackPods: boolean;
+  readonly access: EtcdAccess;
   readonly connection: Awaited<ReturnType<Connections['connectTo']>>;
   /**
    * The `PodFacts.dataAtRisk` values by pod name: data on a persistent volume that would still be lost with its pod.
@@ -145,10 +146,11 @@ export class ClusterReader {
   ): Promise<ClusterSnapshot | ApiError> {
     const { namespace, spec } = loadedGuard.guard;
     const claims = new ClaimCache(this.api, namespace, spec.selector);
+    const access = getEtcdAccess(loadedGuard.object);
     const [fetchedPods, connection] = await Promise.all([
       orApiError(this.#readPods(loadedGuard.guard, names, remainingMs())),
-      isDataOnly(loadedGuard.object)
-        ? { failure: DATA_ONLY_MESSAGE, isTransient: false }
+      access === 'none'
+        ? { failure: NO_ACCESS_MESSAGE, isTransient: false }
         : this.#connections.connectTo(loadedGuard.guard, remainingMs()),
       target !== null && claims.prefetchSiblings(target, getMemberPort(spec, target), names, remainingMs()),
     ]);
@@ -167,6 +169,7 @@ export class ClusterReader {
       livePods,
       dataAtRiskByPod,
       api: claims,
+      access,
       connection,
       mayLackPods: names !== null,
     };
@@ -178,7 +181,7 @@ export class ClusterReader {
     const lacksSecrets =
       isAutoMade(snapshot.object.metadata) && !hasCredentials(guard) && !this.#context.readsAllSecrets;
     const decisionGuard: Guard = {
-      ...toDecisionGuard(guard),
+      ...toDecisionGuard(guard, snapshot.access),
       ...(lacksSecrets && { lacksSecrets }),
       ...(wasJustHealthy(guard.status, readAtMs) && { wasJustHealthy: true }),
       ...(guard.status.conditions?.some(({ type }) => type === 'ReplacementFinished') && { isReplacing: true }),
@@ -283,7 +286,7 @@ export function buildEmptyCluster({ object, guard, problem }: ParsedGuardObject)
   const { namespace = '', name, uid } = object.metadata;
   return {
     uid,
-    guard: guard === null ? { namespace, name, policy: DEFAULT_POLICY } : toDecisionGuard(guard),
+    guard: guard === null ? { namespace, name, policy: DEFAULT_POLICY } : toDecisionGuard(guard, getEtcdAccess(object)),
     ...(guard === null && { failure: problem }),
     pods: [],
     endpoints: [],
@@ -310,12 +313,13 @@ function rejectWrite(): Promise<never> {
 }
 
 /** Converts an EtcdGuard to the form that the decision rules work with. */
-function toDecisionGuard({ namespace, name, spec, status, hasSeenQuorum }: EtcdGuard): Guard {
+function toDecisionGuard({ namespace, name, spec, status, hasSeenQuorum }: EtcdGuard, access: EtcdAccess): Guard {
   const { voters, runOn, tls, auth } = spec.members;
   return {
     namespace,
     name,
     policy: spec.policy,
+    ...(access !== 'client' && { access }),
     ...(spec.suspend === true && { suspended: true }),
     ...(!hasSeenQuorum && { neverSawQuorum: true }),
     ...(voters !== undefined && { voters }),

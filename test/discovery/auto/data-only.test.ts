@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
-import { isDataOnly } from '../../../src/kubernetes/guards/data-only.ts';
+import { getEtcdAccess } from '../../../src/kubernetes/guards/etcd-access.ts';
 import { listProtectedClaims } from '../../../src/kubernetes/guards/deletion-protection.ts';
 import type { Json } from '../../../src/text/json.ts';
 import { claimObject, guardObject, namespaceObject, podObject } from '../../fakes/kubernetes-objects.ts';
@@ -25,7 +25,7 @@ async function start(
 }
 
 const listEvents = ({ events }: LockedEtcd) => events.map(({ reason, message }) => [reason, message]);
-const hasMark = ({ api }: LockedEtcd) => isDataOnly(api.at('EtcdGuard', 'etcd'));
+const hasMark = ({ api }: LockedEtcd) => getEtcdAccess(api.at('EtcdGuard', 'etcd')) === 'none';
 
 /** Returns a function that tells the lowest number of PVCs that EtcdGuards have protected at any call since. */
 function watchProtection({ api }: LockedEtcd): () => number {
@@ -78,7 +78,7 @@ describe('an etcd that needs a Secret', () => {
 
   test('is still reported, with both halves and both next steps, and is then left alone', async () => {
     const site = await start();
-    expect(site.findings).toMatchObject([{ reason: 'NeedsSecrets', podCount: 3, isDataOnly: true }]);
+    expect(site.findings).toMatchObject([{ reason: 'NeedsSecrets', podCount: 3, access: 'none' }]);
     expect(listEvents(site)).toEqual([['NeedsSecrets', expect.stringMatching(BOTH_HALVES)]]);
     expect(site.events[0]?.message).toMatch(/autoProtect\.secrets=true.*init etcd -n default \| kubectl apply -f -/);
     site.api.calls.length = 0;
