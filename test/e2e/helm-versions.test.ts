@@ -86,11 +86,6 @@ test.each(COMBINATIONS)(
     expect(await waitForProtection()).toMatchObject(upgraded);
     await paste(ROLLBACK);
     expect(await waitForProtection()).toEqual(released);
-
-    // This flag also keeps the old chart's defaults, of which some no longer exist.
-    await expect(paste(UPGRADE.replace('--reset-then-reuse-values', '--reuse-values'))).rejects.toThrow(
-      'namespaceSelector',
-    );
     await expectUninstall(later);
   },
 );

@@ -8,10 +8,12 @@ export const RELEASES = {
   '0.5.0': 'a1b2a0647b2e69ab6d9cb86b3a4fb32b8b623449',
   /** The benchmark's slow CPU is calibrated with it. */
   '0.9.0': '47768adeeb6c6b5e270bdd47784ef93bc973b5f5',
+  /** The last whose CRD rejects a volume's record without a member. */
   '0.10.0': 'fe7ad2d62aacfaa2c59c5f82dfbda754fb500450',
+  '0.11.0': '6b3add9e730f6654e52ee4441611a0f304e9d8bb',
 } as const;
 
-export const LATEST_VERSION = '0.10.0';
+export const LATEST_VERSION = '0.11.0';
 
 /**
  * Upgrades and rollbacks are tested with this release. The older ones are built only by the benchmark, and by the

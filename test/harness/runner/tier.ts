@@ -50,9 +50,6 @@ const NIGHTLY_FILES = new Set(
     'e2e/data-only/mistakes',
     'e2e/data-only/operations',
     'e2e/data-only/settings',
-    // They run the changelog's steps, which takes minutes.
-    'e2e/data-only-rollback',
-    'e2e/replaced-settings',
     // It takes a minute, and the integration tests of the chart and the manifests cover the selector.
     'e2e/linux-nodes',
     // It takes minutes, and runs no etcd-guard.

@@ -1,6 +1,6 @@
 // The latest release protects one etcd cluster in a namespace labelled `enabled`, and one that auto-protect has found.
 import assert from 'node:assert/strict';
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import packageJson from '../../../../package.json' with { type: 'json' };
 import { readBlock } from '../../../harness/docs/blocks.ts';
@@ -15,32 +15,25 @@ import { waitUntil } from '../../driver/wait.ts';
 import { Writer } from '../../driver/writer.ts';
 import { awaitGuardReady, awaitProtected, deleteFollower, expectLeaderKept } from '../checks.ts';
 import { underReviews } from '../reviews.ts';
-import type { Installation, Scenario, Stage } from '../scenario.ts';
+import type { Scenario, Stage } from '../scenario.ts';
 
 const FOUND = 'e2e-found';
-const OLD_VALUES = [
-  'webhook.failurePolicy=Ignore',
-  'webhook.evictionFailurePolicy=Ignore',
-  'autoProtect.failurePolicy=Fail',
-];
 
 async function expectVersion(version: string): Promise<void> {
   const printed = await kubectl('exec', '-n', 'etcd-guard', 'deploy/etcd-guard', '--', 'etcd-guard', '--version');
   assert.ok(printed.includes(`etcd-guard ${version}`), `${version} does not run: ${printed}`);
 }
 
-function installLatestRelease(values: readonly string[]): Installation {
-  return async (stage) => {
-    const checkout = join(getScope().directory, 'latest');
-    mkdirSync(checkout);
-    await unpackEarlierTree(LATEST_RELEASE, 'deploy/chart', checkout);
-    const words = ['install', 'etcd-guard', join(checkout, 'deploy/chart'), '-n', 'etcd-guard', '--create-namespace'];
-    await run('helm', [...words, '--wait', ...values.map((value) => `--set=${value}`)]);
-    await expectVersion(LATEST_VERSION);
-    await kubectl('apply', '-k', 'deploy/etcd');
-    await stage.etcd.admitApiServer();
-    await awaitProtected(stage);
-  };
+async function installLatestRelease(stage: Stage): Promise<void> {
+  const checkout = join(getScope().directory, 'latest');
+  mkdirSync(checkout);
+  await unpackEarlierTree(LATEST_RELEASE, 'deploy/chart', checkout);
+  const chart = join(checkout, 'deploy/chart');
+  await run('helm', ['install', 'etcd-guard', chart, '-n', 'etcd-guard', '--create-namespace', '--wait']);
+  await expectVersion(LATEST_VERSION);
+  await kubectl('apply', '-k', 'deploy/etcd');
+  await stage.etcd.admitApiServer();
+  await awaitProtected(stage);
 }
 
 async function startFoundEtcd(stage: Stage): Promise<Stage> {
@@ -54,13 +47,9 @@ async function startFoundEtcd(stage: Stage): Promise<Stage> {
   return found;
 }
 
-/** The commands write files, so they run in a directory of their own. */
 function openTerminal({ platform: { image } }: Stage): Terminal {
   assert.ok(image, 'an upgrade needs the new image');
-  const cwd = join(getScope().directory, 'new');
-  mkdirSync(cwd);
-  symlinkSync(join(ROOT, 'deploy'), join(cwd, 'deploy'));
-  return new Terminal({ cwd, env: { tag: image.version } });
+  return new Terminal({ cwd: ROOT, env: { tag: image.version } });
 }
 
 async function replaceReplicas(stage: Stage, terminal: Terminal, commands: string): Promise<void> {
@@ -76,43 +65,33 @@ async function expectProtected(stage: Stage): Promise<void> {
   await deleteFollower(stage);
 }
 
-/** Upgrades by the changelog's step, and rolls back, while both etcd clusters take writes. */
-async function upgradeAndRollBack(stage: Stage, policy: string): Promise<string> {
+/** Upgrades and rolls back as the manual says, while both etcd clusters take writes and reviews. */
+async function upgradeAndRollBack(stage: Stage): Promise<string> {
   const found = await startFoundEtcd(stage);
   const terminal = openTerminal(stage);
   const writers = [new Writer(stage.etcd), new Writer(found.etcd)];
   for (const writer of writers) writer.start();
   const summaries: string[] = [];
 
-  const step = readBlock('CHANGELOG.md:replace-values', { POLICY: policy });
-  const upgrade = async (): Promise<void> => {
-    summaries.push(await underReviews(found, () => replaceReplicas(stage, terminal, step)));
+  const changeVersion = async (commands: string, version: string): Promise<void> => {
+    const change = async (): Promise<void> => {
+      summaries.push(await underReviews(found, () => replaceReplicas(stage, terminal, commands)));
+    };
+    summaries.push(await underReviews(stage, change));
+    await expectVersion(version);
+    for (const one of [stage, found]) await expectProtected(one);
   };
-  summaries.push(await underReviews(stage, upgrade));
-  await expectVersion(packageJson.version);
-  for (const one of [stage, found]) await expectProtected(one);
-
-  // The release's webhooks for `auto` come back without a caBundle, so calls to them fail until a replica has written it.
-  const rollback = readBlock('docs/install/upgrading.md:helm-rollback', { REVISION: '1' });
-  summaries.push(await underReviews(stage, () => replaceReplicas(stage, terminal, rollback)));
-  await expectVersion(LATEST_VERSION);
-  for (const one of [stage, found]) await expectProtected(one);
+  await changeVersion(readBlock('docs/install/upgrading.md:helm-upgrade'), packageJson.version);
+  await changeVersion(readBlock('docs/install/upgrading.md:helm-rollback', { REVISION: '1' }), LATEST_VERSION);
   return [...summaries, ...(await Promise.all(writers.map((writer) => writer.finish())))].join('; ');
 }
 
 export const UPGRADES: readonly Scenario[] = [
   {
     name: 'upgrade',
-    purpose: "the changelog's step upgrades an installation without values, and a rollback undoes it",
-    installation: installLatestRelease([]),
+    purpose: "the manual's command upgrades an installation without values, and a rollback undoes it",
+    installation: installLatestRelease,
     changesInstallation: true,
-    run: (stage) => upgradeAndRollBack(stage, 'FailForEtcd'),
-  },
-  {
-    name: 'upgrade-old-values',
-    purpose: 'the same with the three old values for failure policies',
-    installation: installLatestRelease(OLD_VALUES),
-    changesInstallation: true,
-    run: (stage) => upgradeAndRollBack(stage, 'Fail'),
+    run: upgradeAndRollBack,
   },
 ];
