@@ -1,11 +1,10 @@
 import { lookup as lookUpName } from 'node:dns/promises';
 import { formatDecimalMemberId } from '../decision/member-id.ts';
 import { systemClock, type Clock } from '../concurrency/clock.ts';
-import { Semaphore } from '../concurrency/semaphore.ts';
 import { createAdministration } from './administration.ts';
 import { Authentication } from './authentication.ts';
 import { getEtcdError, TIMED_OUT, toCause, type Outcome } from './failure.ts';
-import { createRequestWindow, type MemberRequest } from './member-connection.ts';
+import { createGrpcConnector, createRequestWindow, type MemberRequest } from './member-connection.ts';
 import { MemberConnections, type IdlePool } from './member-connections.ts';
 import {
   buildMoveLeaderError,
@@ -14,10 +13,9 @@ import {
   type EtcdCluster,
   type EtcdRequestObserver,
   type MemberEndpoint,
-  type RoundOptions,
 } from './types.ts';
 import { askProof, askStatus, type MemberQuery } from './queries.ts';
-import { SingleFlight } from './single-flight.ts';
+import { IDLE_TIMEOUT_MS, shareRounds } from './rounds.ts';
 
 /** Overrides for tests and for the command line. */
 export interface ConnectOptions {
@@ -28,11 +26,8 @@ export interface ConnectOptions {
   readonly keepAllConnections?: true;
 }
 
-const IDLE_TIMEOUT_MS = 5 * 60_000;
-// All clusters share the pool and the semaphore. The pool limits memory use, since a connection takes about 100 KB. The
-// semaphore limits CPU use, since hundreds of concurrent rounds would all time out.
+/** All clusters share it. It limits memory use, since a connection takes about 100 KB. */
 const SHARED_POOL: IdlePool = { idle: new Set(), maxIdle: 256 };
-const ROUND_SEMAPHORE = new Semaphore(32);
 // etcd's error for a MoveLeader that timed out. The leader enforces the deadline too, and may notice it before we do.
 const TRANSFER_TIMED_OUT = 'request timed out, leader transfer took too long';
 /** The leader's deadline may differ from ours by this much, because both deadlines are rounded. */
@@ -52,43 +47,11 @@ export function connectEtcd(
     return running;
   };
   const context = { tls, clock, observer, lookup: lookUpOnce };
-  const pool: IdlePool = keepAllConnections ? { idle: new Set(), maxIdle: Infinity } : SHARED_POOL;
-  const connections = new MemberConnections(context, pool);
+  const connections = new MemberConnections(clock, choosePool(keepAllConnections), createGrpcConnector(context));
   const authentication = new Authentication(auth, clock);
 
-  /** Asks all members at once. */
-  async function runRound<A>(
-    query: MemberQuery<A>,
-    endpoints: readonly MemberEndpoint[],
-    timeoutMs: number,
-    keepOpenMs: number,
-  ): Promise<ReadonlyMap<string, A>> {
-    const window = createRequestWindow(clock, clock.now() + timeoutMs);
-    const { promise: timeUp, resolve } = Promise.withResolvers<void>();
-    const cancel = clock.after(timeoutMs, resolve);
-    const roundContext = { authentication, window, timeoutMs, timeUp };
-    const answers = endpoints.map(async ({ address, ...endpoint }): Promise<[string, A]> => {
-      const answer =
-        address === null
-          ? query(null, roundContext)
-          : connections.use({ ...endpoint, address }, keepOpenMs, (connection) => query(connection, roundContext));
-      return [endpoint.pod, await answer];
-    });
-    return new Map(await Promise.all(answers).finally(cancel));
-  }
-
-  /** Wraps a query so that concurrent calls with the same timeout and endpoints (in order) share one round. */
-  function withSingleFlight<A>(query: MemberQuery<A>) {
-    const flights = new SingleFlight<ReadonlyMap<string, A>>(ROUND_SEMAPHORE, clock);
-    return (
-      endpoints: readonly MemberEndpoint[],
-      timeoutMs: number,
-      { keepOpenMs = IDLE_TIMEOUT_MS }: RoundOptions = {},
-    ): Promise<ReadonlyMap<string, A>> => {
-      const key = [timeoutMs, ...endpoints.map(({ pod, address }) => `${pod} ${address}`)].join();
-      return flights.join(key, () => runRound(query, endpoints, timeoutMs, keepOpenMs));
-    };
-  }
+  const toRounds = <A>(query: MemberQuery<A>) =>
+    shareRounds(connections, clock, (connection, round) => query(connection, { ...round, authentication }));
 
   function sendOnce<T>(
     endpoint: MemberEndpoint & { readonly address: string },
@@ -108,8 +71,8 @@ export function connectEtcd(
 
   return {
     ...createAdministration(sendOnce),
-    ask: withSingleFlight(askStatus),
-    prove: withSingleFlight(askProof),
+    ask: toRounds(askStatus),
+    prove: toRounds(askProof),
     async moveLeader({ address, ...leader }, to, timeoutMs) {
       if (address === null) {
         throw buildMoveLeaderError('unreachable', leader.pod, { kind: 'NoAddress' });
@@ -130,4 +93,8 @@ export function connectEtcd(
     },
     close: () => connections.close(),
   };
+}
+
+function choosePool(keepAllConnections: true | undefined): IdlePool {
+  return keepAllConnections ? { idle: new Set(), maxIdle: Infinity } : SHARED_POOL;
 }

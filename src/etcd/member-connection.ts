@@ -11,6 +11,7 @@ import {
   type Failure,
   type Outcome,
 } from './failure.ts';
+import type { Connector } from './member-connections.ts';
 import type { EtcdMethod, EtcdRequestObserver, TlsSettings } from './types.ts';
 import { buildClientOptions, parseHost, Session, type MemberTarget } from './session.ts';
 import { getErrorMessage } from '../text/error.ts';
@@ -46,6 +47,16 @@ export interface ConnectionContext {
   readonly observer: EtcdRequestObserver;
   /** Rejects unless the name resolves. */
   readonly lookup: (host: string) => Promise<unknown>;
+}
+
+/** Members at the same address share a connection only if their certificates are checked against the same name. */
+export function createGrpcConnector(context: ConnectionContext): Connector<MemberConnection> {
+  const getServerName = (pod: string) => context.tls?.serverName?.replaceAll('{pod}', pod) ?? null;
+  return {
+    getKey: ({ pod, address, dnsNames = [] }) => `${address} ${getServerName(pod) ?? dnsNames[0] ?? ''}`,
+    open: ({ pod, address, dnsNames = [] }) =>
+      new MemberConnection({ address, serverName: getServerName(pod), dnsNames }, context),
+  };
 }
 
 // Allows one retry after a lost connection, and two more in case the replacement connections break too.

@@ -1,9 +1,20 @@
-import { MemberConnection, type ConnectionContext } from './member-connection.ts';
+import type { Clock } from '../concurrency/clock.ts';
 import type { MemberEndpoint } from './types.ts';
-import type { MemberTarget } from './session.ts';
 
-interface PoolEntry {
-  readonly connection: MemberConnection;
+export interface Closable {
+  close(): void;
+}
+
+type AddressedEndpoint = MemberEndpoint & { readonly address: string };
+
+/** Creates connections of one protocol. Endpoints with the same key share a connection. */
+export interface Connector<Connection> {
+  readonly getKey: (endpoint: AddressedEndpoint) => string;
+  readonly open: (endpoint: AddressedEndpoint) => Connection;
+}
+
+interface PoolEntry<Connection = Closable> {
+  readonly connection: Connection;
   readonly close: () => void;
   /** The number of `use` calls in progress. */
   activeCalls: number;
@@ -18,30 +29,31 @@ export interface IdlePool {
   readonly maxIdle: number;
 }
 
-/** The connections of one cluster, by address. Each is opened on first use and closed after an idle timeout. */
-export class MemberConnections {
-  readonly #context: ConnectionContext;
+/** The connections of one client. Each is opened on first use and closed after an idle timeout. */
+export class MemberConnections<Connection extends Closable> {
+  readonly #clock: Clock;
   readonly #pool: IdlePool;
-  readonly #entries = new Map<string, PoolEntry>();
+  readonly #connector: Connector<Connection>;
+  readonly #entries = new Map<string, PoolEntry<Connection>>();
   #closed = false;
 
-  constructor(context: ConnectionContext, pool: IdlePool) {
-    this.#context = context;
+  constructor(clock: Clock, pool: IdlePool, connector: Connector<Connection>) {
+    this.#clock = clock;
     this.#pool = pool;
+    this.#connector = connector;
   }
 
   /**
    * Runs `work` with the member's connection, which then stays open for at least `keepOpenMs` unless the pool is full.
    */
   async use<T>(
-    { pod, address, dnsNames = [] }: MemberEndpoint & { readonly address: string },
+    endpoint: AddressedEndpoint,
     keepOpenMs: number,
-    work: (connection: MemberConnection) => Promise<T>,
+    work: (connection: Connection) => Promise<T>,
   ): Promise<T> {
-    const serverName = this.#context.tls?.serverName?.replaceAll('{pod}', pod) ?? null;
-    const key = `${address} ${serverName ?? dnsNames[0] ?? ''}`;
-    const entry = this.#entries.get(key) ?? this.#add(key, { address, serverName, dnsNames });
-    entry.keepOpenUntilMs = Math.max(entry.keepOpenUntilMs, this.#context.clock.now() + keepOpenMs);
+    const key = this.#connector.getKey(endpoint);
+    const entry = this.#entries.get(key) ?? this.#add(key, endpoint);
+    entry.keepOpenUntilMs = Math.max(entry.keepOpenUntilMs, this.#clock.now() + keepOpenMs);
     entry.activeCalls += 1;
     entry.cancelIdleTimer();
     this.#pool.idle.delete(entry);
@@ -59,9 +71,9 @@ export class MemberConnections {
     for (const entry of this.#entries.values()) if (entry.activeCalls === 0) entry.close();
   }
 
-  #add(key: string, target: MemberTarget): PoolEntry {
-    const entry: PoolEntry = {
-      connection: new MemberConnection(target, this.#context),
+  #add(key: string, endpoint: AddressedEndpoint): PoolEntry<Connection> {
+    const entry: PoolEntry<Connection> = {
+      connection: this.#connector.open(endpoint),
       activeCalls: 0,
       keepOpenUntilMs: 0,
       cancelIdleTimer: () => undefined,
@@ -77,11 +89,10 @@ export class MemberConnections {
   }
 
   #release(entry: PoolEntry): void {
-    const { clock } = this.#context;
     const { idle, maxIdle } = this.#pool;
-    const idleMs = entry.keepOpenUntilMs - clock.now();
+    const idleMs = entry.keepOpenUntilMs - this.#clock.now();
     if (this.#closed || idleMs <= 0) return entry.close();
-    entry.cancelIdleTimer = clock.afterUnref(idleMs, entry.close);
+    entry.cancelIdleTimer = this.#clock.afterUnref(idleMs, entry.close);
     const [oldest] = idle.add(entry);
     if (idle.size > maxIdle) oldest?.close();
   }

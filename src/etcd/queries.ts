@@ -3,7 +3,8 @@ import type { Answer, ListedMember, SilentAnswer, StatusAnswer, ProofAnswer } fr
 import type { Authentication } from './authentication.ts';
 import { buildErrorFailure, getEtcdError, TIMED_OUT, toCause, type Failure, type Outcome } from './failure.ts';
 import { parseIdentity, parseMemberList, parseStatus } from './member-answer.ts';
-import type { MemberRequest, MemberConnection, RequestWindow } from './member-connection.ts';
+import type { MemberRequest, MemberConnection } from './member-connection.ts';
+import type { Round } from './rounds.ts';
 import type { Cause } from '../decision/cause.ts';
 
 /** The member answers Status locally, with or without a quorum. */
@@ -29,14 +30,8 @@ export const LINEARIZABLE_READ: MemberRequest<IRangeResponse> = {
 
 type Connection = Pick<MemberConnection, 'request' | 'resolving' | 'discard'>;
 
-/** The state that all requests of one round share. */
-export interface RoundContext {
+export interface RoundContext extends Round {
   readonly authentication: Authentication;
-  /** The start time and the deadline of the requests. */
-  readonly window: RequestWindow;
-  /** The timeout for each member. `timeUp` resolves when it has expired. */
-  readonly timeoutMs: number;
-  readonly timeUp: Promise<void>;
 }
 
 /** Queries one member. `connection` is null if the member has no address yet. */

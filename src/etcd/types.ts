@@ -48,6 +48,13 @@ export interface RoundOptions {
  */
 export const UNTIL_NEXT_POLL_MS = 3_500;
 
+/** Queries all endpoints concurrently, and returns their answers by pod name. */
+export type RunRound<A> = (
+  endpoints: readonly MemberEndpoint[],
+  timeoutMs: number,
+  options?: RoundOptions,
+) => Promise<ReadonlyMap<string, A>>;
+
 /**
  * The client for one etcd cluster. `ask` and `prove` return the answers by pod name. They do not reject: if a request
  * to a member fails, the failure is that member's answer.

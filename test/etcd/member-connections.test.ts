@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { describe, expect, test } from 'vitest';
 
-import { createRequestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
+import { createGrpcConnector, createRequestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
 import { MemberConnections, type IdlePool } from '../../src/etcd/member-connections.ts';
 import { startSilentListener } from '../harness/network/loopback.ts';
 import { FakeClock } from '../concurrency/fake-clock.ts';
@@ -16,7 +16,8 @@ const createPool = (most: number): IdlePool => ({ idle: new Set(), maxIdle: most
 function cluster(pool = createPool(10), serverName: string | null = null) {
   const clock = new FakeClock();
   const tls = { ca: null, cert: null, key: null, serverName };
-  const connections = new MemberConnections({ tls, clock, observer: new Observations(), lookup }, pool);
+  const connector = createGrpcConnector({ tls, clock, observer: new Observations(), lookup });
+  const connections = new MemberConnections(clock, pool, connector);
   const use = (keepOpenMs: number, endpoint = ENDPOINT) =>
     connections.use(endpoint, keepOpenMs, async (connection) => connection);
   return { clock, connections, use };

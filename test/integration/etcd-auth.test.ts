@@ -5,7 +5,7 @@ import { Authentication } from '../../src/etcd/authentication.ts';
 import { systemClock } from '../../src/concurrency/clock.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
-import { createRequestWindow } from '../../src/etcd/member-connection.ts';
+import { createGrpcConnector, createRequestWindow } from '../../src/etcd/member-connection.ts';
 import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { ConnectionSettings } from '../../src/etcd/types.ts';
 import { LINEARIZABLE_READ } from '../../src/etcd/queries.ts';
@@ -35,7 +35,11 @@ afterAll(() => cluster.stop());
 function createReader(auth: ConnectionSettings['auth']) {
   const authentication = new Authentication(auth, systemClock);
   const context = { tls: null, clock: systemClock, observer: new Observations(), lookup };
-  const connections = new MemberConnections(context, { idle: new Set(), maxIdle: 10 });
+  const connections = new MemberConnections(
+    systemClock,
+    { idle: new Set(), maxIdle: 10 },
+    createGrpcConnector(context),
+  );
   return {
     async read(name: string): Promise<Outcome<unknown>> {
       const endpoint = { pod: name, address: cluster.member(name).address };

@@ -7,7 +7,7 @@ import { Authentication } from '../../src/etcd/authentication.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { Outcome } from '../../src/etcd/failure.ts';
-import { createRequestWindow } from '../../src/etcd/member-connection.ts';
+import { createGrpcConnector, createRequestWindow } from '../../src/etcd/member-connection.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
 import type { ConnectionSettings, TlsSettings } from '../../src/etcd/types.ts';
 import { systemClock } from '../../src/concurrency/clock.ts';
@@ -36,7 +36,11 @@ async function ask(
   { tls, auth }: ConnectionSettings,
 ): Promise<Readonly<Record<string, Outcome<unknown>>>> {
   const context = { tls, clock: systemClock, observer: new Observations(), lookup };
-  const connections = new MemberConnections(context, { idle: new Set(), maxIdle: 10 });
+  const connections = new MemberConnections(
+    systemClock,
+    { idle: new Set(), maxIdle: 10 },
+    createGrpcConnector(context),
+  );
   const authentication = new Authentication(auth, systemClock);
   const window = createRequestWindow(systemClock, systemClock.now() + 5000);
   try {
