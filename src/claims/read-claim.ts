@@ -1,6 +1,6 @@
 import { API_TIMEOUT_MS, type ApiReader, type KubernetesObject } from '../kubernetes/api/api.ts';
 import { podsIn } from '../kubernetes/api/resources.ts';
-import { keepGuardsWithPrecedence } from '../kubernetes/guards/auto-made.ts';
+import { keepGuardsWithPrecedence } from '../kubernetes/guards/precedence.ts';
 import {
   buildEmptyCluster,
   toParsedGuardObject,

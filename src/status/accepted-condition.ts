@@ -1,4 +1,5 @@
-import { isAutoMade, hasSeenQuorumOrIsSuspended } from '../kubernetes/guards/auto-made.ts';
+import { isAutoMade } from '../kubernetes/guards/auto-made.ts';
+import { hasSeenQuorumOrIsSuspended } from '../kubernetes/guards/precedence.ts';
 import { matchesLabels, formatSelector } from '../kubernetes/guards/label-selector.ts';
 import type { ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import type { EtcdGuard } from '../kubernetes/guards/guard-resource.ts';

@@ -1,5 +1,5 @@
 import type { PodSnapshot } from '../../pods/pod.ts';
-import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
+import { keepGuardsWithPrecedence } from '../../kubernetes/guards/precedence.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 
 /** How long a command waits for one read of the API server. */

@@ -8,7 +8,7 @@ import { toSingleLine } from '../../text/sanitize.ts';
 import { flattenDenial } from '../../text/denial.ts';
 import { dryRunByName, toCheckResult, formatDecision } from '../check/dry-run.ts';
 import { defineCommand, describeRetriedError } from '../command.ts';
-import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
+import { keepGuardsWithPrecedence } from '../../kubernetes/guards/precedence.ts';
 import { filterEffectiveGuards } from '../guards/guards.ts';
 import { openGuards } from '../guards/open-guards.ts';
 import type { GuardAccess } from '../guards/access.ts';

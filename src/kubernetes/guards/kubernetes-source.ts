@@ -19,7 +19,7 @@ import { readClaimStates } from '../members/claims.ts';
 import { readCurrentDataRetention, type PodState } from '../members/data-loss.ts';
 import { isNamespaceTerminating } from './protection.ts';
 import { guardsIn } from './guard-resource.ts';
-import { mayBeSuperseded } from './auto-made.ts';
+import { mayBeSuperseded } from './precedence.ts';
 import { getKnownPodNames } from './pod-names.ts';
 import { toLivePod, getMemberPort, type LivePod } from '../members/live-pod.ts';
 import { readNodeFacts } from '../members/node-facts.ts';

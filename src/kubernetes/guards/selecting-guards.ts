@@ -3,7 +3,7 @@ import { matchesLabels } from './label-selector.ts';
 import { isLabelledAsEtcd } from '../../pods/signs.ts';
 import { compareNames } from '../../text/compare-names.ts';
 import type { KubernetesObject } from '../api/api.ts';
-import { keepGuardsWithPrecedence } from './auto-made.ts';
+import { keepGuardsWithPrecedence } from './precedence.ts';
 import { toParsedGuardObject, type ParsedGuardObject } from './cluster-reader.ts';
 import { parseGuard, parseSelector } from './guard-resource.ts';
 

@@ -6,7 +6,7 @@ import { allowed, patched } from '../../../webhook/admission/response.ts';
 import { MIRROR_ANNOTATION } from '../../../pods/pod.ts';
 import { ApiError, orApiError, type ApiReader, API_TIMEOUT_MS } from '../../../kubernetes/api/api.ts';
 import { guardsIn } from '../../../kubernetes/guards/guard-resource.ts';
-import { preferUserGuards } from '../../../kubernetes/guards/auto-made.ts';
+import { preferUserGuards } from '../../../kubernetes/guards/precedence.ts';
 import { findSelectingGuards } from '../../../kubernetes/guards/selecting-guards.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import type { WriteContext } from '../../../status/reconcile-hook.ts';
