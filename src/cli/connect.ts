@@ -1,12 +1,19 @@
-import { connectEtcd } from '../etcd/connect.ts';
-import type { ConnectionSettings, EtcdCluster } from '../etcd/types.ts';
+import { connectEtcd, connectToMetrics } from '../etcd/connect.ts';
+import type { AskByMetrics, ConnectionSettings, EtcdCluster } from '../etcd/types.ts';
 import { getProcessActiveMs, type ActiveMs } from '../concurrency/clock.ts';
 
-/** Creates an etcd client for a command. Its requests are not recorded in metrics. */
+/** A command has no metrics of its own in which to record its requests. */
+const NO_OBSERVER = { observeEtcdRequest: () => undefined };
+
+/** Creates an etcd client for a command. */
 export function connectForCommand(settings: ConnectionSettings): EtcdCluster {
-  return withRetryWhenBusy(
-    connectEtcd(settings, { observeEtcdRequest: () => undefined }, { keepAllConnections: true }),
-  );
+  return withRetryWhenBusy(connectEtcd(settings, NO_OBSERVER, { keepAllConnections: true }));
+}
+
+/** Creates a command's way to ask etcd by its metrics. */
+export function connectToMetricsForCommand(): AskByMetrics {
+  const askByMetrics = connectToMetrics(NO_OBSERVER, { keepAllConnections: true });
+  return (hints) => withRetryWhenBusy(askByMetrics(hints));
 }
 
 /**

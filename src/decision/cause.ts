@@ -54,7 +54,10 @@ type ErrorCause =
         | 'ClosedAtOnce'
         | 'ClosedInHandshake'
         | 'ClosedAfterHandshake'
-        | 'NoMemberId';
+        | 'NoMemberId'
+        | 'NotEtcdMetrics'
+        | 'PageTooLarge'
+        | 'HealthCheckFailed';
     }
   | {
       readonly kind:

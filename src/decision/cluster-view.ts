@@ -97,8 +97,10 @@ export interface ViewForRules {
 
 /** A view with the facts that only messages use. */
 export interface ClusterView extends ViewForRules {
-  /** The highest term that any voter reported, or null if none answered. */
+  /** The highest term that any voter reported, or null if none did. */
   readonly term: bigint | null;
+  /** Set if voters have answered by their metrics, which have no term and no alarms. */
+  readonly fromMetrics?: { readonly isListEstimated: boolean };
 }
 
 /** The number of voters in the smallest cluster that keeps its quorum without one of them. */
@@ -257,7 +259,7 @@ function buildViewWithoutList(
     memberListState,
     clusterId: null,
     leader: { kind: leaderless ? 'leaderless' : 'unclear' },
-    term: findMax(voters.map(({ term }) => term)),
+    ...summarizeAnswers(voters),
     members: [],
     voters: 0,
     expectedVoters: 0,
@@ -266,6 +268,14 @@ function buildViewWithoutList(
     noSpace: [],
     corrupt: [],
     candidateMemberIds: () => [],
+  };
+}
+
+function summarizeAnswers(voters: readonly PodStatus[]): Pick<ClusterView, 'term' | 'fromMetrics'> {
+  const metrics = voters.flatMap(({ fromMetrics }) => fromMetrics ?? []);
+  return {
+    term: findMax(voters.flatMap(({ term }) => term ?? [])),
+    ...(metrics.length > 0 && { fromMetrics: { isListEstimated: metrics.some((one) => one.isListEstimated) } }),
   };
 }
 
@@ -297,7 +307,7 @@ function buildViewFromList(
     memberListState: 'agreed',
     clusterId: list.clusterId,
     leader,
-    term: findMax(voterStatuses.map(({ term }) => term)),
+    ...summarizeAnswers(voterStatuses),
     members,
     voters: voterIds.size,
     expectedVoters: Math.max(voterIds.size, cluster.guard.voters ?? 0),

@@ -3,6 +3,9 @@ declare const memberIdBrand: unique symbol;
 /** An etcd member id (uint64) as etcdctl prints it: lower-case hexadecimal without leading zeros. */
 export type MemberId = string & { readonly [memberIdBrand]: true };
 
+/** Stands for the leader of a follower whose metrics say only that it has one. No member list has this id. */
+export const UNNAMED_LEADER = parseMemberId('ffffffffffffffff');
+
 export function isMemberId(text: string): text is MemberId {
   return /^[1-9a-f][0-9a-f]{0,15}$/.test(text);
 }

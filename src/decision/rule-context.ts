@@ -78,6 +78,11 @@ export function answersForAnotherCluster({ view, answer }: RuleContext): boolean
   return answer?.kind === 'status' && view?.clusterId !== null && answer.clusterId !== view?.clusterId;
 }
 
+/** True if etcd-guard asks etcd by its metrics, and so can't move leadership. */
+export function isAskedByMetrics({ guard }: Pick<RuleContext, 'guard'>): boolean {
+  return guard?.access === 'metrics';
+}
+
 /** True if a quorum of voters names the target as leader. */
 export function isConfirmedLeader({ view, memberId }: RuleContext): boolean {
   return isLeader(view, memberId);

@@ -1,7 +1,7 @@
 import type { OrdinalRange } from './ordinals.ts';
 import type { MemberId } from './member-id.ts';
 import { type MemberSetup, type TemplateUpdate } from './member-setup.ts';
-import type { Cause } from './cause.ts';
+import type { Cause, NamedMember } from './cause.ts';
 
 // The input of a decision on deleting or evicting a pod. The pod under review is called the target.
 //
@@ -91,16 +91,19 @@ export interface StatefulSetState extends OrdinalRange {
   readonly templateUpdate?: TemplateUpdate | undefined;
 }
 
-/** How an EtcdGuard asks etcd: with the etcd client, or not at all, in which case it keeps only the data. */
-export type EtcdAccess = 'client' | 'none';
+/**
+ * How an EtcdGuard asks etcd: with the etcd client, by the pages /metrics and /health, or not at all, in which case it
+ * keeps only the data. Only the client can move leadership.
+ */
+export type EtcdAccess = 'client' | 'metrics' | 'none';
 
 /** An EtcdGuard that selects the pod. */
 export interface GuardForRules {
   readonly namespace: string;
   readonly name: string;
   readonly policy: Policy;
-  /** Defaults to `client`. */
-  readonly access?: EtcdAccess;
+  /** Absent if it is `client`. */
+  readonly access?: Exclude<EtcdAccess, 'client'>;
   /** Set if the EtcdGuard is suspended because etcd is being shut down on purpose. */
   readonly suspended?: true;
   /** Set only if it is certain that no quorum of this cluster has ever been seen. */
@@ -126,6 +129,8 @@ export interface Guard extends GuardForRules {
    * a pod has lost its member, or no quorum answers.
    */
   readonly statefulSets?: readonly StatefulSetState[];
+  /** For how much longer the metrics may be silent before deletions are allowed. Absent if silence denies for good. */
+  readonly remainingSilenceMs?: number;
   /** Set if the members serve TLS. */
   readonly usesTls?: true;
   /** Set if auto-protect made it without credentials, and may not read any. */
@@ -301,7 +306,10 @@ export interface ListedMember {
   readonly hosts: readonly string[];
 }
 
-/** A member's responses to Status and MemberList. */
+/** The cluster id of all answers by metrics, which have none. */
+export const NO_CLUSTER_ID = '';
+
+/** A member's responses to Status and MemberList, or what its metrics show of them. */
 export interface StatusForRules {
   readonly kind: 'status';
   readonly id: MemberId;
@@ -322,8 +330,14 @@ export interface StatusForRules {
 
 /** A member's responses with the facts that only messages use. */
 export interface StatusAnswer extends StatusForRules {
-  /** The term of the member's last applied entry. */
-  readonly term: bigint;
+  /** The term of the member's last applied entry. Metrics have none. */
+  readonly term: bigint | null;
+  /** Set if this was read from the member's metrics, which show no alarms. */
+  readonly fromMetrics?: {
+    readonly isListEstimated: boolean;
+    /** The members to which this one is connected, and whose metrics don't answer. */
+    readonly silentPeers: readonly NamedMember[];
+  };
 }
 
 /** The member did not respond in time. */

@@ -6,8 +6,11 @@ import { Authentication } from './authentication.ts';
 import { getEtcdError, TIMED_OUT, toCause, type Outcome } from './failure.ts';
 import { createGrpcConnector, createRequestWindow, type MemberRequest } from './member-connection.ts';
 import { MemberConnections, type IdlePool } from './member-connections.ts';
+import { createMetricsClient } from './metrics/client.ts';
+import { askByMetrics } from './metrics/cluster.ts';
 import {
   buildMoveLeaderError,
+  type AskByMetrics,
   type ConnectionSettings,
   type EtcdAdministration,
   type EtcdCluster,
@@ -93,6 +96,15 @@ export function connectEtcd(
     },
     close: () => connections.close(),
   };
+}
+
+/** Creates the way to ask any etcd cluster without credentials. Its idle connections don't keep the process alive. */
+export function connectToMetrics(
+  observer: EtcdRequestObserver,
+  { clock = systemClock, keepAllConnections }: ConnectOptions = {},
+): AskByMetrics {
+  const client = createMetricsClient(observer, clock, choosePool(keepAllConnections));
+  return (hints) => askByMetrics(client, hints);
 }
 
 function choosePool(keepAllConnections: true | undefined): IdlePool {

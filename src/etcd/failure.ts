@@ -31,6 +31,11 @@ export function toCause({ kind, cause }: Failure, timeoutMs: number): Cause {
   return kind === 'timeout' ? { kind: 'Timeout', ms: timeoutMs } : cause;
 }
 
+export function toOutcomeLabel(outcome: Outcome<unknown>): 'ok' | 'error' | 'timeout' {
+  if (outcome.ok) return 'ok';
+  return outcome.failure.kind === 'timeout' ? 'timeout' : 'error';
+}
+
 const GRPC_ERROR = /^(?<code>\d+) [A-Z_]+: (?<details>.*)$/s;
 
 // grpc-js reports most causes only in its error text.
@@ -84,6 +89,14 @@ export function classifyTlsError(error: unknown): Failure {
   const failure = classifyError(error);
   // etcd checks its list of revoked certificates after the handshake, and then closes the connection without a word.
   return failure.cause.kind === 'ClosedAtOnce' ? { ...failure, cause: { kind: 'ClosedAfterHandshake' } } : failure;
+}
+
+/** Classifies the failure of an HTTP request by Node's error code. An unknown code is a failure of our own. */
+export function classifySocketError(code: string): Failure {
+  const [, kind] = UNREACHABLE_CAUSES.find(([pattern]) => pattern.test(code)) ?? [];
+  if (kind !== undefined) return { kind: 'unreachable', cause: { kind }, connection: 'lost' };
+  // These are the codes of Node's HTTP parser.
+  return buildErrorFailure({ kind: code.startsWith('HPE_') ? 'NotEtcdMetrics' : 'NotSent' });
 }
 
 /** Classifies an error from a DNS look-up. */

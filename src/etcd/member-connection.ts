@@ -8,6 +8,7 @@ import {
   classifyLookupError,
   classifyTlsError,
   TIMED_OUT,
+  toOutcomeLabel,
   type Failure,
   type Outcome,
 } from './failure.ts';
@@ -210,9 +211,4 @@ function shouldRetry(failure: Failure, session: Session, window: RequestWindow):
   if (failure.kind === 'timeout') return false;
   // Retry if the request was never sent, or if it failed on an older connection, which may have gone stale while idle.
   return failure.connection === 'not-tried' || session.openedAtMs < window.sinceMs;
-}
-
-function toOutcomeLabel(outcome: Outcome<unknown>): 'ok' | 'error' | 'timeout' {
-  if (outcome.ok) return 'ok';
-  return outcome.failure.kind === 'timeout' ? 'timeout' : 'error';
 }

@@ -86,6 +86,17 @@ export interface EtcdCluster {
   close(): void;
 }
 
+/** What Kubernetes knows of a cluster that etcd's metrics lack. */
+export interface MetricsHints {
+  /** The pod in which each member last ran. */
+  readonly lastPods: ReadonlyMap<MemberId, string>;
+  /** Returns how many members the cluster should have. Never rejects. */
+  readonly readSize: (timeoutMs: number) => Promise<number>;
+}
+
+/** Returns an EtcdCluster that reads /metrics and /health at the endpoints that it is given. */
+export type AskByMetrics = (hints: MetricsHints) => EtcdCluster;
+
 export interface KeyCount {
   readonly revision: bigint;
   readonly keys: bigint;
@@ -125,7 +136,7 @@ export function buildMoveLeaderError(code: EtcdRequestError['code'], pod: string
 }
 
 /** The requests that `etcdguard_etcd_request_duration_seconds` counts. */
-export type EtcdMethod = 'Status' | 'MemberList' | 'Range' | 'MoveLeader' | 'Alarm';
+export type EtcdMethod = 'Status' | 'MemberList' | 'Range' | 'MoveLeader' | 'Alarm' | 'Metrics' | 'Health';
 
 /** An observer that is notified when a request to etcd has ended. */
 export interface EtcdRequestObserver {

@@ -65,6 +65,7 @@ export async function openKubernetesBackend(
     new ClusterReader({
       api: readerApi,
       connect: (settings) => traces.connect(settings, metrics),
+      askByMetrics: traces.connectToMetrics(metrics),
       readNodeFiles,
       readsAllSecrets: config.readsAllSecrets,
       nowMs: () => Date.now(),

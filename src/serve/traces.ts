@@ -1,6 +1,6 @@
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
-import { connectEtcd } from '../etcd/connect.ts';
-import type { ConnectionSettings, EtcdCluster, EtcdRequestObserver } from '../etcd/types.ts';
+import { connectEtcd, connectToMetrics } from '../etcd/connect.ts';
+import type { AskByMetrics, ConnectionSettings, EtcdCluster, EtcdRequestObserver } from '../etcd/types.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { traceEtcd, traceEtcdRequests, traceReviews } from '../webhook/admission/tracing.ts';
 import { parseTraceSettings } from '../telemetry/tracing/settings.ts';
@@ -8,6 +8,7 @@ import { parseTraceSettings } from '../telemetry/tracing/settings.ts';
 /** Wraps etcd connections and review handlers with tracing, or passes them through if tracing is off. */
 export interface Traces {
   connect(settings: ConnectionSettings, observer: EtcdRequestObserver): EtcdCluster;
+  connectToMetrics(observer: EtcdRequestObserver): AskByMetrics;
   wrapHandler(handle: ReviewHandler): ReviewHandler;
   /** Flushes pending spans, within a few seconds. */
   close(): Promise<void>;
@@ -15,6 +16,7 @@ export interface Traces {
 
 const NO_TRACING: Traces = {
   connect: connectEtcd,
+  connectToMetrics,
   wrapHandler: (handle) => handle,
   close: () => Promise.resolve(),
 };
@@ -32,6 +34,10 @@ export async function openTraces(
   const tracing = new Tracing({ version, sampleRatio, onFailed });
   return {
     connect: (settings, observer) => traceEtcd(connectEtcd(settings, traceEtcdRequests(observer, tracing)), tracing),
+    connectToMetrics(observer) {
+      const askByMetrics = connectToMetrics(traceEtcdRequests(observer, tracing));
+      return (hints) => traceEtcd(askByMetrics(hints), tracing);
+    },
     wrapHandler: (handle) => traceReviews(handle, tracing),
     close: () => tracing.close(),
   };

@@ -55,7 +55,7 @@ export function explainClusterOutcome(
     case 'QuorumAtRisk':
       return explainTooFewVoters(outcome, shrink, observation);
     case 'Spared':
-      return explainSpared(shrink, outcome.removedVoters);
+      return explainSpared(shrink, outcome.removedVoters, observation);
   }
 }
 
@@ -165,17 +165,20 @@ function explainTooFewVoters(
   return toDenial({ why, next: [...voterSteps, ...buildAdvice(shrink)], details: voterSummary });
 }
 
-function explainSpared(shrink: Shrink, removedVoters: readonly MemberView[]): Explanation {
+function explainSpared(
+  shrink: Shrink,
+  removedVoters: readonly MemberView[],
+  { view }: ClusterObservation,
+): Explanation {
   const cluster = describeCluster(shrink);
   const explanation = toMessage(`${describeShrink(shrink)} leaves ${cluster} its quorum.`);
   if (shrink.operation === 'recreate') return explanation;
   const removedNames = formatNames(removedVoters.map((member) => `${getMemberName(member)} (${member.id})`));
-  return {
-    ...explanation,
-    warnings: [
-      `${cluster} still counts ${removedNames} among its voters, so it can spare fewer. Next: etcdctl member remove ID (${formatRepairLink('a-member-will-never-come-back')})`,
-    ],
-  };
+  const next = `Next: etcdctl member remove ID (${formatRepairLink('a-member-will-never-come-back')})`;
+  const warning = view.fromMetrics?.isListEstimated
+    ? `Unless you have removed ${removedNames} from ${cluster}, it can spare fewer voters than etcd-guard assumes. ${next}`
+    : `${cluster} still counts ${removedNames} among its voters, so it can spare fewer. ${next}`;
+  return { ...explanation, warnings: [warning] };
 }
 
 function describeDataLoss(shrink: Shrink): string {

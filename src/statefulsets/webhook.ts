@@ -1,4 +1,10 @@
-import { createDeadline, getReadTimeoutMs, createTimeBudget } from '../webhook/admission/deadline.ts';
+import {
+  createDeadline,
+  getReadTimeoutMs,
+  createTimeBudget,
+  sleep,
+  type Deadline,
+} from '../webhook/admission/deadline.ts';
 import type { GuardedCluster } from '../webhook/admission/guard-source.ts';
 import { describeFailedReview, PATHS, createReviewHandler } from '../webhook/admission/review-handler.ts';
 import { ReviewLoop, type ReviewKind } from '../webhook/admission/review-loop.ts';
@@ -12,7 +18,8 @@ import {
 } from '../webhook/admission/object-reviews.ts';
 import { decideWithEtcd, decideWithoutEtcd, type ShrinkVerdict } from './decide-shrink.ts';
 import type { DataLoss } from './shrink.ts';
-import { buildClusterView, type ClusterView } from '../decision/cluster-view.ts';
+import { buildClusterView, hasQuorum, type ClusterView } from '../decision/cluster-view.ts';
+import { getClusterView } from '../decision/decide.ts';
 import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER } from '../decision/last-copy.ts';
 import type { Answer, Evidence, PodFacts } from '../decision/situation.ts';
 import { findDeletedOwnerAdvice, type DeletionProtector } from '../decision/messages/deletion-protection.ts';
@@ -93,7 +100,10 @@ export function serveKubernetes(
           const timeoutMs = Math.min(getReadTimeoutMs(timing), deadline.remainingMs());
           return wrapApiError(readStatefulSet(request, reader, createTimeBudget(timeoutMs, API_TIMEOUT_MS)));
         };
-        const verdict = await new ReviewLoop(buildShrinkReview({ ...request, isAuditMode }, read), deadline).run();
+        const verdict = await new ReviewLoop(
+          buildShrinkReview({ ...request, isAuditMode }, read, deadline),
+          deadline,
+        ).run();
         return verdict === null ? [] : [{ request, verdict }];
       };
       const results = (await Promise.all(requests.map(review))).flat();
@@ -234,6 +244,7 @@ type StatefulSetSnapshot = GuardedStatefulSet | { readonly clusters: readonly []
 function buildShrinkReview(
   request: ShrinkRequest,
   read: () => Promise<GuardedStatefulSet | null>,
+  deadline: Deadline,
 ): ReviewKind<StatefulSetSnapshot, Evidence, ObjectVerdict | null> {
   return {
     dryRun: request.dryRun,
@@ -245,6 +256,8 @@ function buildShrinkReview(
         return { kind: 'conclude', result: null };
       const verdict = decideShrink(request, snapshot, evidence);
       if (verdict === null) return { kind: 'ask' };
+      if (verdict.kind === 'deny' && request.operation === 'scale' && mayAwaitElection(evidence, deadline))
+        return { kind: 'custom', run: () => sleep(ELECTION_POLL_MS).then(() => 'reread' as const) };
       const { clusters } = snapshot;
       return {
         kind: 'conclude',
@@ -252,6 +265,18 @@ function buildShrinkReview(
       };
     },
   };
+}
+
+const ELECTION_POLL_MS = 500;
+
+/**
+ * True if members answer by their metrics without a confirmed leader, and there is time for two more rounds. A chart's
+ * hook removes members just before the scale-down. If one of them was the leader, Helm would not retry after a denial.
+ */
+function mayAwaitElection(evidence: Evidence, deadline: Deadline): boolean {
+  const view = getClusterView(evidence);
+  const hasTime = deadline.remainingMs() > ELECTION_POLL_MS + 2 * deadline.memberTimeoutMs;
+  return view?.fromMetrics !== undefined && !hasQuorum(view) && evidence.obstacle === null && hasTime;
 }
 
 /** Returns the verdict, or null if etcd's members have to be queried first. */

@@ -1,5 +1,6 @@
 import type { ClusterView } from '../decision/cluster-view.ts';
 import { isInDoubt, listHealthyVoters, withReadResults } from '../decision/read-results.ts';
+import type { RoundOptions } from '../etcd/types.ts';
 import type { GuardedCluster } from '../webhook/admission/guard-source.ts';
 import type { RoundResult } from './cluster-status.ts';
 
@@ -8,18 +9,21 @@ export async function checkByReads(
   { etcd, endpoints }: GuardedCluster,
   { answers, view }: RoundResult,
   timeoutMs: number,
+  options: RoundOptions = {},
 ): Promise<ClusterView> {
   const pods = new Set(listHealthyVoters(view).flatMap((voter) => voter.pods));
   const answering = endpoints.filter(({ pod }) => pods.has(pod) && answers.get(pod)?.kind === 'status');
-  return withReadResults(view, { answers, proof: await etcd.prove(answering, timeoutMs) });
+  return withReadResults(view, { answers, proof: await etcd.prove(answering, timeoutMs, options) });
 }
 
-/** Like `checkByReads`, but sends no read unless one of those voters is in doubt. */
+/** Like `checkByReads`, but sends no read unless a voter is in doubt. By metrics, only a read can show an alarm. */
 export async function checkByReadsIfInDoubt(
   cluster: GuardedCluster,
   round: RoundResult,
   timeoutMs: number,
+  options: RoundOptions = {},
 ): Promise<ClusterView> {
-  const hasDoubt = listHealthyVoters(round.view).some((voter) => isInDoubt(voter, cluster.pods));
-  return hasDoubt ? checkByReads(cluster, round, timeoutMs) : round.view;
+  const isByMetrics = cluster.guard.access === 'metrics';
+  const hasDoubt = listHealthyVoters(round.view).some((voter) => isByMetrics || isInDoubt(voter, cluster.pods));
+  return hasDoubt ? checkByReads(cluster, round, timeoutMs, options) : round.view;
 }

@@ -12,11 +12,11 @@ import { findCondition, getMemberPort, type LivePod } from '../kubernetes/member
 
 /**
  * Returns the records of claims whose members have never answered, without the mark `spare`. A record stays until its
- * claim is known to be deleted. Only an auto-made guard adds any, and only until it sees a quorum: a user's guard may
- * be part of a chart, whose uninstallation would then no longer finish.
+ * claim is known to be deleted. Only an auto-made guard adds any, and only until it sees a quorum, or while it asks by
+ * metrics. A user's guard may be part of a chart, whose uninstallation would then no longer finish.
  */
 export async function readClaimOnlyRecords(
-  { object, guard, livePods, api }: ClusterSnapshot,
+  { object, guard, livePods, api, access }: ClusterSnapshot,
   hasQuorumNow: boolean,
 ): Promise<ClaimOnlyRecords> {
   const readClaim = (name: string) =>
@@ -25,7 +25,7 @@ export async function readClaimOnlyRecords(
     const claim = await readClaim(record.claim);
     return claim === 'unreadable' || claim?.metadata.uid === uid ? [[uid, record] as const] : [];
   });
-  const addsRecords = isAutoMade(object.metadata) && !guard.hasSeenQuorum && !hasQuorumNow;
+  const addsRecords = isAutoMade(object.metadata) && (access === 'metrics' || !(guard.hasSeenQuorum || hasQuorumNow));
   const added = (addsRecords ? livePods.filter(isReady) : []).flatMap((pod) =>
     listCertainClaims(pod, getMemberPort(guard.spec, pod)).map(async (name) => {
       const claim = await readClaim(name);

@@ -22,6 +22,7 @@ import {
   buildUnknownCondition,
   type ConditionState,
 } from '../kubernetes/api/metav1.ts';
+import { METRICS_CONDITION } from '../kubernetes/guards/etcd-access.ts';
 import type { EtcdGuard, MemberStatus } from '../kubernetes/guards/guard-resource.ts';
 import { STATUS_COLUMNS } from '../kubernetes/guards/guard-resource-schema.ts';
 import { buildWritableCondition, describeAlarm } from './alarms.ts';
@@ -63,6 +64,7 @@ const CONDITION_TYPES = [
   'ServiceFound',
   'DeletionProtected',
   'Authenticated',
+  METRICS_CONDITION,
   ...LEFTOVER_CONDITIONS,
 ] as const;
 
@@ -75,7 +77,6 @@ interface ObservedCondition extends ConditionState {
 
 /** The status fields that every observation has a value for. */
 interface RequiredStatusFields {
-  readonly disruptionsAllowed: number;
   readonly members: readonly ObservedMember[];
   readonly conditions: readonly ObservedCondition[];
   readonly lastCheckTime: string;
@@ -106,8 +107,8 @@ export function formatStatusColumns(
 }
 
 /** Formats healthy and total voters as `3/3`, with `?` for what is unknown. */
-export function formatHealthyVoters({ voters, healthyVoters }: DisplayedStatus): string {
-  if (voters === null || voters === undefined) return '?';
+export function formatHealthyVoters({ voters, healthyVoters, health }: DisplayedStatus): string {
+  if (voters === null || voters === undefined) return health ?? '?';
   return `${healthyVoters ?? '?'}/${voters}`;
 }
 
@@ -124,13 +125,14 @@ interface ObservedCluster extends RoundResult {
 }
 
 /**
- * The conditions about the etcd's rollouts, Services and authentication, and the owners of its claims. Only the replica
- * of etcd-guard that holds the Lease determines them. Each field holds a condition with status False, or is null.
+ * The conditions about the etcd's rollouts, Services, authentication and metrics, and the owners of its claims. Only the
+ * replica of etcd-guard that holds the Lease determines them. Only the one about the metrics is ever True.
  */
 export interface WorkloadConditions {
   readonly Progressing: ConditionState | null;
   readonly ServiceFound: ConditionState | null;
   readonly Authenticated: ConditionState | null;
+  readonly MetricsReachable: ConditionState | null;
   readonly DataKept: ConditionState | null;
 }
 
@@ -146,6 +148,7 @@ interface StatusExtras extends WorkloadConditions, LeftoverConditions {
 /** A cluster whose members etcd-guard could not query, and the reason. */
 interface UnobservedCluster {
   readonly failure: string;
+  readonly guard?: Guard;
   readonly pods?: ObservedCluster['pods'];
 }
 
@@ -163,6 +166,7 @@ export function buildClusterStatus(
     Progressing: null,
     ServiceFound: null,
     Authenticated: null,
+    MetricsReachable: null,
     DataKept: null,
     DeletionProtected: null,
     ...NO_LEFTOVERS.conditions,
@@ -173,7 +177,9 @@ export function buildClusterStatus(
   const reason = findMostSevereReason(conditions, hasSeenQuorum);
   const common = { conditions, reason, lastCheckTime: now, quorumSeenTime: null, mode: null };
   if ('failure' in cluster) {
-    return { leader: null, ...UNKNOWN_COUNTS, disruptionsAllowed: 0, members: [], ...common };
+    // Where only the data is kept, 0 would suggest that no pod can be deleted.
+    const disruptionsAllowed = cluster.guard?.access === 'none' ? null : 0;
+    return { leader: null, ...UNKNOWN_COUNTS, disruptionsAllowed, members: [], ...common };
   }
   const { view } = cluster;
   const leader = view.members.find(({ id }) => isLeader(view, id));
@@ -247,6 +253,7 @@ export function withTransitionTimes(
  * - RestoreFinished is next, because a restore explains the outage, and even that there is no pod.
  * - Accepted and InForce follow, because a guard that fails either might protect nothing.
  * - Progressing precedes the conditions about etcd's health, because its reason also says why the rollout is blocked.
+ * - MetricsReachable precedes Reachable, because it says why etcd can't be reached, and that the protection may end.
  * - Reachable precedes Healthy, because the health of an unreachable cluster is unknown.
  * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy. ServiceFound follows NoLeader and
  *   LeaderUnclear, so that it does not hide a lost quorum.
@@ -262,6 +269,7 @@ const SEVERITY_ORDER: readonly string[] = [
   'InForce',
   'Writable',
   'Progressing',
+  METRICS_CONDITION,
   'Reachable',
   'NoLeader',
   'LeaderUnclear',
@@ -398,7 +406,7 @@ function buildReachableCondition(cluster: ObservedCluster): ConditionState {
   if (cluster.pods.length === 0) {
     return buildFalseCondition('NoPodSelected', describeNoPodSelected(cluster.selector ?? null));
   }
-  const causes = [...describeFailedAnswers(cluster), ...describeVotersWithoutPod(cluster)];
+  const causes = [...describeFailedAnswers(cluster.answers), ...describeVotersWithoutPod(cluster)];
   const advice = findSecretsAdvice(cluster.guard, cluster) ?? listProxyAdvice(cluster).map(([text]) => text);
   return buildFalseCondition('NoAgreedMemberList', [noListMessage, ...causes].concat(advice).join('; '));
 }
@@ -409,11 +417,11 @@ function describeVotersWithoutPod(cluster: ObservedCluster): readonly string[] {
   return hasVotersWithoutPod(cluster) ? [MAY_RUN_ELSEWHERE] : [];
 }
 
-function describeFailedAnswers({ pods, answers }: ObservedCluster): readonly string[] {
-  return pods.flatMap(({ name }) => {
-    const answer = answers.get(name);
-    return answer === undefined || answer.kind === 'status' ? [] : `${name}: ${describeCause(answer.cause)}`;
-  });
+/** Returns `POD: CAUSE` for each pod whose member gave no Status. */
+export function describeFailedAnswers(answers: RoundResult['answers']): readonly string[] {
+  return [...answers].flatMap(([pod, answer]) =>
+    answer.kind === 'status' ? [] : `${pod}: ${describeCause(answer.cause)}`,
+  );
 }
 
 /** The reason and message of the Healthy condition for each state of the leader. */

@@ -18,5 +18,8 @@ export function buildDataOnlyGap(
     ? 'it keeps only the data, and does not protect the leader or the quorum'
     : 'it does not protect the leader or the quorum, and no PVC has deletion protection now';
   const next = `For full protection, ${describeChartUpgrade('autoProtect.secrets=true')} (if that is set, see the Events of etcd's StatefulSet). Or ${describeLocalInit({ namespace, name })}`;
-  return { reason: 'NeedsSecrets', message: `etcd-guard has no credentials for this etcd, so ${protection}. ${next}` };
+  return {
+    reason: 'NeedsSecrets',
+    message: `etcd-guard has no credentials for this etcd, and can't check it by its metrics, so ${protection}. ${next}`,
+  };
 }

@@ -5,7 +5,7 @@ import { API_TIMEOUT_MS, onApiError, type KubernetesObject } from '../kubernetes
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import { claimsIn } from '../kubernetes/api/resources.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import { getEtcdAccess } from '../kubernetes/guards/etcd-access.ts';
+import { getAccessWithoutMetrics } from '../kubernetes/guards/etcd-access.ts';
 import {
   getDeletionProtectionField,
   hasDeletionProtection,
@@ -42,8 +42,8 @@ export function buildDeletionProtectedCondition(
     // An etcd without PVCs, such as a control plane's, lacks nothing unless their protection was asked for.
     if (getDeletionProtectionField(guard) === undefined) return null;
     const cause =
-      getEtcdAccess(guard) === 'none'
-        ? "no PVC is recorded yet. If etcd's pods are Ready, check that the CRD of EtcdGuards is up to date (docs/install/upgrading.md)"
+      getAccessWithoutMetrics(guard) === 'none'
+        ? "no PVC is recorded yet. If etcd's pods are Ready and show that their data is on PVCs, check that the CRD of EtcdGuards is up to date (docs/install/upgrading.md)"
         : 'no member with data on a PVC has answered';
     return buildFalseCondition('NoClaimRecorded', `deletion protection is on, but keeps nothing: ${cause}`);
   }

@@ -1,5 +1,6 @@
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
+import { isLeader } from '../decision/cluster-view.ts';
 import type { Reservation } from '../decision/situation.ts';
 import { reviewLocally, type DryRunOptions, type DryRunResult } from './dry-run.ts';
 
@@ -68,8 +69,11 @@ function isSameCluster(etcdPod: ReviewedPod, other: ReviewedPod): boolean {
  * True if the pod runs the leader. A dry run shows this by planning a hand-off, or by a `LeaderProtected` denial. If
  * this process did not query the members (`view` is null), the EtcdGuard's status is consulted instead of the denial.
  */
-export function runsLeader({ dryRun, isRecordedLeader = false }: ReviewedPod): boolean {
-  if (dryRun.view === null) return isRecordedLeader || dryRun.successor !== undefined;
+export function runsLeader({ pod, dryRun, isRecordedLeader = false }: ReviewedPod): boolean {
+  const { view, guard } = dryRun;
+  if (view === null) return isRecordedLeader || dryRun.successor !== undefined;
+  // By metrics, no hand-off is planned.
+  if (guard?.access === 'metrics') return view.candidateMemberIds(pod.name).some((id) => isLeader(view, id));
   return dryRun.successor !== undefined || dryRun.reason === 'LeaderProtected';
 }
 

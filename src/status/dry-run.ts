@@ -81,9 +81,9 @@ export function isConclusive({ reason, view }: DryRunResult): boolean {
   return reason !== 'Unverifiable' && !(view !== null && hasNoAnswers(view));
 }
 
-/** True if no voter answered, in which case the view has no term. */
-export function hasNoAnswers(view: ClusterView): boolean {
-  return view.term === null;
+/** True if no voter answered. Each answer either has a term, or is from the metrics. */
+export function hasNoAnswers({ term, fromMetrics }: ClusterView): boolean {
+  return term === null && fromMetrics === undefined;
 }
 
 /**
@@ -120,13 +120,13 @@ function explainGap(result: DryRunResult, pod: string, protectionGap: Protection
 }
 
 /**
- * A data-only guard is not meant to check pods, so they get the result of pods without a guard. With Unverifiable,
- * scripts would wait for a verdict that never comes. A denial stands, because the namespace may have the label.
+ * The reason stays Unverifiable, so that no script takes a pod that etcd-guard can't check for one that etcd can spare.
+ * A denial stands, because the namespace may have the label.
  */
 function explainDataOnly(result: DryRunResult, pod: string, gap: ProtectionGap): DryRunResult {
   if (result.decision === 'deny' || result.reason !== 'Unverifiable') return result;
   const message = `${pod} is not protected, so it would be deleted. ${gap.message}`;
-  return { ...result, reason: 'NotGuarded', message, ...(result.via === 'direct' && { warnings: [] }) };
+  return { ...result, message, ...(result.via === 'direct' && { warnings: [] }) };
 }
 
 /** True if the API server does not call the webhook when this pod is deleted. A gap without `pods` covers all pods. */

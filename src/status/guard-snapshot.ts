@@ -1,6 +1,6 @@
 import { hasQuorum } from '../decision/cluster-view.ts';
 import { formatSelector } from '../kubernetes/guards/label-selector.ts';
-import { hasInjectSpec, type MemberStatus } from '../kubernetes/guards/guard-resource.ts';
+import { getLastKnownVoters, hasInjectSpec, type MemberStatus } from '../kubernetes/guards/guard-resource.ts';
 import { compareNames } from '../text/compare-names.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import { type ConditionState, buildFalseCondition } from '../kubernetes/api/metav1.ts';
@@ -17,6 +17,7 @@ import {
 import { buildDataOnlyGap } from './data-only.ts';
 import { buildDeletionProtectedCondition } from './deletion-protection.ts';
 import { buildInForceCondition } from './in-force.ts';
+import { getStoredMetricsCondition } from './metrics-condition.ts';
 import { NO_LEFTOVERS } from './leftovers/leftovers.ts';
 import type { GuardSnapshot } from './observation.ts';
 import type { Placement } from './placement.ts';
@@ -56,9 +57,15 @@ export function buildGuardStatus(
   const { guard, pods, failure = 'its pods are not known' } = resolved.cluster;
   const selector = resolved.snapshot && formatSelector(resolved.snapshot.guard.spec.selector);
   const setup = { guard, pods, selector, placement: getPlacement(resolved) };
-  const observedCluster = roundResult === null ? { failure, pods } : { ...roundResult, ...setup };
-  const quorumSeenTime = getQuorumSeenTime(resolved, roundResult !== null && hasQuorum(roundResult.view), now);
-  const hasSeenQuorum = quorumSeenTime !== null;
+  const observedCluster = roundResult === null ? { failure, guard, pods } : { ...roundResult, ...setup };
+  // `quorumSeenTime` is permanent, and the protection by metrics is not.
+  const isByMetrics = guard.access === 'metrics';
+  const quorumSeenTime = getQuorumSeenTime(
+    resolved,
+    !isByMetrics && roundResult !== null && hasQuorum(roundResult.view),
+    now,
+  );
+  const hasSeenQuorum = isByMetrics || quorumSeenTime !== null;
   const InForce = buildInForceCondition(guard.policy, hasSeenQuorum, observedCluster);
   const extras = {
     ...workloadConditions,
@@ -85,7 +92,7 @@ function getPlacement({ snapshot, nodes = [] }: GuardWithContext): Placement | u
 }
 
 /** Returns the conditions that only the Lease holder determines, from the stored status. */
-export function getStoredWorkloadConditions({ storedStatus }: ResolvedGuard): WorkloadConditions {
+export function getStoredWorkloadConditions({ storedStatus, cluster }: ResolvedGuard): WorkloadConditions {
   const find = (type: keyof WorkloadConditions) => {
     const stored = storedStatus.conditions?.find((condition) => condition.type === type);
     return stored?.status === 'False' ? buildFalseCondition(stored.reason, stored.message) : null;
@@ -95,6 +102,7 @@ export function getStoredWorkloadConditions({ storedStatus }: ResolvedGuard): Wo
     Progressing: find('Progressing'),
     ServiceFound: find('ServiceFound'),
     Authenticated: find('Authenticated'),
+    MetricsReachable: cluster.guard.access === 'metrics' ? getStoredMetricsCondition(storedStatus) : null,
     DataKept: DataKept?.reason === 'ClaimOwnerDeleted' ? DataKept : null,
   };
 }
@@ -116,7 +124,10 @@ function getQuorumSeenTime({ guard, storedStatus }: ResolvedGuard, hasQuorumNow:
  * count to notice that etcd has lost voters (see `getFormerVoters`).
  */
 function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext): ClusterStatus {
-  const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = resolved.storedStatus;
+  const { storedStatus, cluster } = resolved;
+  const { expectedVoters = null, quorum = 0, members = [] } = storedStatus;
+  // A count from the metrics ends with them. Stored as `voters`, it would mean that the etcd client has seen a quorum.
+  const voters = (cluster.guard.access === 'metrics' ? getLastKnownVoters(storedStatus) : storedStatus.voters) ?? 0;
   if (status.voters !== null || voters === 0 || !isSameCluster(resolved)) return status;
   const formerMembers = members.filter(({ id }) => id !== undefined).map(toUnknownMember);
   const formerPods = new Set(formerMembers.map(({ pod }) => pod));

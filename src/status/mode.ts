@@ -23,6 +23,7 @@ const REASONS_WITH_ENFORCING_MESSAGE: ReadonlySet<string> = new Set([
   ...PROTECTING_REASONS,
   'Accepted',
   'CertificatesNotChecked',
+  'MetricsSilent',
   'NeedsSecrets',
   'NoEtcdInName',
   'OverlapsAnotherGuard',

@@ -4,6 +4,7 @@ import type { RoundOptions } from '../etcd/types.ts';
 import type { GuardedCluster } from '../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import { hasQuorum, type ClusterView } from '../decision/cluster-view.ts';
+import { UNNAMED_LEADER } from '../decision/member-id.ts';
 import { isLeaderNamed } from '../decision/messages/missing-pods.ts';
 import { formatMessageWithoutReason } from '../decision/rules/break-glass.ts';
 import type { Answer, Guard, Operation, Reason } from '../decision/situation.ts';
@@ -142,7 +143,7 @@ export async function askMembers(
   return {
     answers,
     ...(statefulSets && { statefulSets }),
-    view: await checkByReadsIfInDoubt(cluster, { answers, view }, memberTimeoutMs),
+    view: await checkByReadsIfInDoubt(cluster, { answers, view }, memberTimeoutMs, options),
   };
 }
 
@@ -228,6 +229,7 @@ function withoutOverrideReason<T extends BriefVerdict>(verdict: T, pod: string):
 export function describeAnswer(answer: Answer | undefined): string {
   if (answer === undefined) return 'no answer';
   if (answer.kind !== 'status') return describeCause(answer.cause);
+  if (answer.leader === UNNAMED_LEADER) return 'has a leader, but does not say which';
   return answer.leader === null ? 'names no leader' : `names ${answer.leader} leader`;
 }
 

@@ -8,6 +8,7 @@ import { toObjectKey, parseObjectKey, type NamespacedName } from '../kubernetes/
 import { matchesLabels, mayOverlap } from '../kubernetes/guards/label-selector.ts';
 import { onApiError, toApiError, type KubernetesObject, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
 import type { ClusterReader, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
+import { getAccessWithoutMetrics } from '../kubernetes/guards/etcd-access.ts';
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
@@ -15,6 +16,7 @@ import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import { parseTrialRecord, type TrialRecord } from '../kubernetes/guards/trial-record.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { Mode } from '../webhook/admission/mode.ts';
+import { AccessChooser, type AccessChoice } from './access-choice.ts';
 import { readUnprotectedClaims } from './deletion-protection.ts';
 import { readMissedClaims } from './missed-names.ts';
 import { buildGuardStatus, getStoredWorkloadConditions } from './guard-snapshot.ts';
@@ -22,6 +24,7 @@ import type { ClusterStatus, WorkloadConditions } from './cluster-status.ts';
 import { readDeletedOwnerCondition } from './deleted-owners.ts';
 import { RolloutMonitor } from './held-rollout.ts';
 import { readLeftovers } from './leftovers/read.ts';
+import { buildMetricsLostEvent } from './metrics-condition.ts';
 import { readAuthenticatedCondition } from './missing-credentials.ts';
 import { readServiceFoundCondition } from './missing-service.ts';
 import { withMode } from './mode.ts';
@@ -83,6 +86,7 @@ interface GuardState extends ReconcileSchedule {
   writtenAt: number;
   /** Null in audit mode, in which etcd-guard holds up no rollout. */
   readonly rollouts: RolloutMonitor | null;
+  readonly access: AccessChooser;
 }
 
 /** The EtcdGuard is reconciled every second until the time in this annotation. */
@@ -213,13 +217,14 @@ export class StatusReconciler {
   }
 
   #getOrCreateState(key: string): GuardState {
-    const { reader, mode, readMinorVersion, recordEvent } = this.#context;
+    const { reader, mode, readMinorVersion, recordEvent, isBusy } = this.#context;
     const state = this.#states.get(key) ?? {
       changedAt: -Infinity,
       jitter: Math.random(),
       unprotectedPodCount: 0,
       lastWrittenVersion: Promise.resolve(null),
       writtenAt: -Infinity,
+      access: new AccessChooser(reader, isBusy),
       rollouts:
         mode === 'audit'
           ? null
@@ -298,24 +303,28 @@ export class StatusReconciler {
   /** Reads the guard's pods, asks etcd, and writes the result. */
   async #observeAndWrite(key: string, object: KubernetesObject, state: GuardState): Promise<void> {
     const { reader, guards, isInjectionInstalled, mode, onObserved } = this.#context;
-    const resolved = await reader.resolve(object, createTimeBudget(RECONCILE_TIMEOUT_MS, API_TIMEOUT_MS));
-    const { guard, failure } = resolved.cluster;
+    const stored = await reader.resolve(object, createTimeBudget(RECONCILE_TIMEOUT_MS, API_TIMEOUT_MS));
+    // The etcd client is always tried first, so that it takes over from the metrics as soon as it works.
+    const withClient = reader.withAccess(stored, { access: getAccessWithoutMetrics(object) });
     // Leave the etcd connections open if the next reconcile comes soon.
     const keepOpenMs = this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
-    const pods = resolved.snapshot?.livePods ?? [];
-    const { protectionGap, closedByName } = this.#namespaces.findProtection(guard.namespace, pods);
-    const round = askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs });
-    const [roundResult, workload, Authenticated, nodes, unprotectedClaims, missedClaims, leftovers] = await Promise.all(
-      [
-        round,
-        this.#readWorkloadConditions(resolved, protectionGap, state, round),
-        readAuthenticatedCondition(resolved, round, { keepOpenMs }),
-        this.#nodes.read(pods),
-        readUnprotectedClaims(resolved),
-        readMissedClaims(resolved),
-        readLeftovers(resolved, { writesStatus: true }),
-      ],
+    const pods = stored.snapshot?.livePods ?? [];
+    const { protectionGap, closedByName } = this.#namespaces.findProtection(stored.cluster.guard.namespace, pods);
+    const clientRound = askMembers(withClient.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs });
+    const pendingChoice = clientRound.then((round) =>
+      state.access.choose({ resolved: withClient, round }, { keepOpenMs }),
     );
+    const [choice, workload, Authenticated, nodes, unprotectedClaims, missedClaims, leftovers] = await Promise.all([
+      pendingChoice,
+      this.#readWorkloadConditions(stored, protectionGap, state, clientRound),
+      readAuthenticatedCondition(withClient, pendingChoice, { keepOpenMs }),
+      this.#nodes.read(pods),
+      readUnprotectedClaims(stored),
+      readMissedClaims(stored),
+      readLeftovers(stored, { writesStatus: true }),
+    ]);
+    const { resolved, round: roundResult } = choice;
+    const { guard, failure } = resolved.cluster;
     // Stop if the guard was deleted meanwhile. Going on would recreate its metrics.
     if (this.#states.get(key) !== state) return;
     const status = buildGuardStatus(
@@ -332,14 +341,20 @@ export class StatusReconciler {
       },
       failure === undefined ? roundResult : null,
       new Date().toISOString(),
-      { ...workload, Authenticated },
+      { ...workload, Authenticated, MetricsReachable: choice.condition },
     );
     state.lastViewSummary = summarizeView(roundResult.view);
     state.unprotectedPodCount = guard.suspended === true ? 0 : (protectionGap?.pods?.length ?? 0);
     onObserved(guard, toClusterMetrics(resolved, roundResult.view, status));
     const trial = this.#advanceTrial(resolved, status.lastCheckTime, protectionGap);
-    await this.#writeStatus(resolved, { status: withMode(status, mode), trial }, roundResult, state);
+    await this.#writeStatus(resolved, { status: withMode(status, mode), trial }, choice.clientRound, state);
+    this.#reportEndOfMetrics(choice);
     await this.#writeToPods(resolved, roundResult, state);
+  }
+
+  /** An etcd cluster that was stopped or removed loses no protection. */
+  #reportEndOfMetrics({ resolved: { cluster }, end }: AccessChoice): void {
+    if (end !== undefined && cluster.pods.length > 0) this.#context.recordEvent(buildMetricsLostEvent(cluster, end));
   }
 
   #advanceTrial({ object, storedStatus }: ResolvedGuard, now: string, gap: ProtectionGap | null): TrialRecord | null {
@@ -358,7 +373,7 @@ export class StatusReconciler {
     protectionGap: ProtectionGap | null,
     { rollouts }: GuardState,
     round: Promise<RoundResult>,
-  ): Promise<Omit<WorkloadConditions, 'Authenticated'>> {
+  ): Promise<Omit<WorkloadConditions, 'Authenticated' | 'MetricsReachable'>> {
     const stored = getStoredWorkloadConditions(resolved);
     const { snapshot } = resolved;
     if (snapshot === null) return rollouts !== null ? stored : { ...stored, Progressing: null };
@@ -377,20 +392,20 @@ export class StatusReconciler {
   #getDelayMs({ metadata }: KubernetesObject, state: GuardState): number {
     const isWatched = Date.now() < Date.parse(metadata.annotations?.[WATCH_UNTIL_ANNOTATION] ?? '');
     if (isWatched) return MIN_RECONCILE_INTERVAL_MS;
-    const untilRolloutCheckMs = Math.max(MIN_RECONCILE_INTERVAL_MS, state.rollouts?.nextCheckInMs ?? Infinity);
-    return Math.min(getReconcileDelayMs(state, this.#states), untilRolloutCheckMs);
+    const untilCheckMs = Math.min(state.rollouts?.nextCheckInMs ?? Infinity, state.access.nextCheckInMs);
+    return Math.min(getReconcileDelayMs(state, this.#states), Math.max(MIN_RECONCILE_INTERVAL_MS, untilCheckMs));
   }
 
-  /** Writes the status, unless nothing significant has changed. */
+  /** Writes the status, unless nothing significant has changed. Only the etcd client's answers update the records. */
   async #writeStatus(
     resolved: ResolvedGuard,
     { status, trial }: { readonly status: ClusterStatus; readonly trial: TrialRecord | null },
-    round: RoundResult,
+    clientRound: RoundResult,
     state: GuardState,
   ): Promise<void> {
     const { api, reader, guards, mayWrite } = this.#context;
     const neighbours = { guards: guards.listInNamespace(resolved.cluster.guard.namespace), api: reader.api };
-    const volumes = await readNextVolumeRecords(resolved, round, neighbours);
+    const volumes = await readNextVolumeRecords(resolved, clientRound, neighbours);
     const sinceWrittenMs = performance.now() - state.writtenAt;
     const next = buildStatusWrite({
       ...resolved,

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../text/json.ts';
 import type { KubernetesObject } from '../kubernetes/api/api.ts';
+import { METRICS_CONDITION } from '../kubernetes/guards/etcd-access.ts';
 import { getActiveEntries, type LedgerSnapshot } from '../kubernetes/guards/resource-ledger.ts';
 import {
   getRawLedger,
@@ -106,11 +107,20 @@ function toStoredStatus({ object, status }: StatusUpdate): GuardStatus {
     message: truncateLine(condition.message, MAX_MESSAGE_LENGTH),
     observedGeneration,
   }));
-  const text = JSON.stringify({ ...status, observedGeneration, conditions }, (_field, value) => {
-    if (value === null) return undefined;
-    return typeof value === 'string' ? toSingleLine(value) : value;
-  });
+  const text = JSON.stringify(
+    { ...status, ...getStoredVoters(status), observedGeneration, conditions },
+    (_field, value) => {
+      if (value === null) return undefined;
+      return typeof value === 'string' ? toSingleLine(value) : value;
+    },
+  );
   return parseGuardStatus({ status: JSON.parse(text) });
+}
+
+/** A stored `voters` counts as a quorum seen for good, so a count that only the metrics have shown takes another field. */
+function getStoredVoters({ voters, expectedVoters, quorumSeenTime, conditions }: ClusterStatus) {
+  const isOnlyByMetrics = quorumSeenTime === null && conditions.some(({ type }) => type === METRICS_CONDITION);
+  return isOnlyByMetrics ? { voters: null, expectedVoters: expectedVoters ?? voters } : { voters, expectedVoters };
 }
 
 /** Keeps the previous transition times, and the previous lags where the change is insignificant. */

@@ -17,7 +17,7 @@ export interface MetricDescription {
 
 export const OPERATIONS: readonly Operation[] = ['delete', 'eviction'];
 export const DECISIONS = ['allow', 'deny', 'error'] as const;
-const METHODS: readonly EtcdMethod[] = ['Status', 'MemberList', 'Range', 'MoveLeader', 'Alarm'];
+const METHODS: readonly EtcdMethod[] = ['Status', 'MemberList', 'Range', 'MoveLeader', 'Alarm', 'Metrics', 'Health'];
 
 /** Histogram buckets in seconds, from a local response up to the webhook's timeout. */
 export const BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];

@@ -272,7 +272,7 @@ export class Metrics implements EtcdRequestObserver {
       unknownVoters: isAgreed ? 0 : ((lastKnownVoters === undefined ? lastAgreedVoters : lastKnownVoters) ?? 0),
       disruptionsAllowed: countAllowedDisruptions(view),
       hasLeader: leader !== null,
-      alarms: isAgreed ? listAlarms(view) : null,
+      alarms: isAgreed && view.fromMetrics === undefined ? listAlarms(view) : null,
       leader: leader ?? before.leader,
       lastAgreedVoters,
     });

@@ -8,6 +8,7 @@ import type { Observation, ListedGuard } from '../../status/observation.ts';
 import { describeDeletionProtection } from '../../status/deletion-protection.ts';
 import { describeLeftovers, hasLeftovers } from '../../status/leftovers/leftovers.ts';
 import { MODE_NAMES } from '../../status/mode.ts';
+import { describeMetricsAccess } from '../../status/metrics-condition.ts';
 import { describeProblems } from '../../status/problems.ts';
 import { describeWeaknesses, getOverallHealth, type OverallHealth } from '../../status/weaknesses.ts';
 import type { Mode } from '../../webhook/admission/mode.ts';
@@ -156,6 +157,7 @@ function listNotes(observation: Observation): readonly string[] {
     ...describeProtectionGap(observation),
     ...(overlap === undefined ? [] : [`${overlap.message}.`]),
     ...describeWeaknesses(status),
+    ...describeMetricsAccess(status),
   ];
 }
 

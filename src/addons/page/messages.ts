@@ -34,7 +34,7 @@ export function describeReason(
   { decision, reason, terminating, reserved }: PodVerdict,
   { guard, protectionGap }: Pick<Observation, 'guard' | 'protectionGap'>,
 ): string {
-  if (guard.access === 'none' && reason === 'NotGuarded')
+  if (guard.access === 'none' && reason === 'Unverifiable')
     return "etcd-guard can't check it without credentials, so it would be deleted even if etcd needs it.";
   if (protectionGap !== null && reason === 'Unverifiable')
     return 'etcd-guard is not asked about it, so it would be deleted even if etcd needs it.';

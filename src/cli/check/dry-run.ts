@@ -6,7 +6,7 @@ import { formatNames } from '../../decision/messages/format.ts';
 import { onApiError, type KubernetesObject } from '../../kubernetes/api/api.ts';
 import { guardsIn, parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
-import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
+import { discoverWebhookScope, type ProtectionGap } from '../../kubernetes/guards/protection.ts';
 import { readProtection } from '../../kubernetes/guards/unprotected-pods.ts';
 import {
   toDryRunResult,
@@ -88,7 +88,8 @@ export async function dryRunPod(request: DryRunRequest): Promise<DryRunResult | 
     readProtection(api, pod.namespace, discoverWebhookScope(api), podsToMatch),
   ]);
   if (result === null) return null;
-  const verdict = overrideIfUnprotected(result, pod.name, protectionGap);
+  const gap = result.guard?.access === 'none' ? await readDataOnlyGap(result.guard, api) : protectionGap;
+  const verdict = overrideIfUnprotected(result, pod.name, gap);
   if (await isInAuditMode(verdict, api)) request.printNote(AUDIT_MODE_NOTE);
   return verdict;
 }
@@ -108,23 +109,17 @@ function readGuardObject({ namespace, name }: Guard, api: CommandApi): Promise<K
   return api.get(guardsIn(namespace), name, READ_TIMEOUT_MS).catch(onApiError(null));
 }
 
-async function overrideIfDataOnly(result: DryRunResult, pod: PodSnapshot, api: CommandApi): Promise<DryRunResult> {
-  const object = result.guard?.access === 'none' ? await readGuardObject(result.guard, api) : null;
-  return overrideIfUnprotected(result, pod.name, object && buildDataOnlyGap(object));
-}
-
-async function dryRunDirectly({ pod, operation, guards }: DryRunRequest, api: CommandApi): Promise<DryRunResult> {
-  return overrideIfDataOnly(await reviewLocally(pod, operation, guards), pod, api);
+async function readDataOnlyGap(guard: Guard, api: CommandApi): Promise<ProtectionGap | null> {
+  const object = await readGuardObject(guard, api);
+  return object && buildDataOnlyGap(object);
 }
 
 async function dryRunInKubernetes(request: DryRunRequest, api: CommandApi): Promise<DryRunResult | null> {
   switch (request.via) {
     case 'direct':
-      return dryRunDirectly(request, api);
-    case 'webhook': {
-      const result = await dryRunViaApiServer(api, request, await readGuardForPod(request));
-      return result && overrideIfDataOnly(result, request.pod, api);
-    }
+      return reviewLocally(request.pod, request.operation, request.guards);
+    case 'webhook':
+      return dryRunViaApiServer(api, request, await readGuardForPod(request));
     case 'auto':
       return dryRunWithFallback(request, api);
   }
@@ -135,13 +130,14 @@ async function dryRunInKubernetes(request: DryRunRequest, api: CommandApi): Prom
  * members that this process cannot.
  */
 async function dryRunWithFallback(request: DryRunRequest, api: CommandApi): Promise<DryRunResult | null> {
-  const { printNote } = request;
-  const direct = await dryRunDirectly(request, api).catch((error: unknown) => {
+  const { pod, operation, guards, printNote } = request;
+  const direct = await reviewLocally(pod, operation, guards).catch((error: unknown) => {
     if (isKubernetesError(error)) return error;
     throw error;
   });
   const directFailed = direct instanceof Error;
-  if (!directFailed && isConclusive(direct)) return direct;
+  // If the guard does not ask etcd, the webhook knows no more.
+  if (!directFailed && (isConclusive(direct) || direct.guard?.access === 'none')) return direct;
   try {
     const result = await dryRunViaApiServer(api, request, directFailed ? undefined : direct.guard);
     printNote(describeFallback(direct, result));

@@ -1,4 +1,4 @@
-import { FULL_PROTECTION_STEPS } from './condition-reasons.ts';
+import { FULL_PROTECTION_STEPS, METRICS_STEP } from './condition-reasons.ts';
 import type { Explanations } from './explanations.ts';
 
 const NOT_PROTECTED = 'not protected';
@@ -54,7 +54,8 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   NeedsSecrets: [
     AT_MOST_DATA,
-    "Connecting to the cluster requires a Secret that etcd-guard has no permission to read, so the leader and the quorum are not protected. If the pods show that etcd's data is on PVCs, and deletion protection is on, auto-protect creates an EtcdGuard that keeps only the data. Otherwise nothing is protected.",
+    "Connecting to the cluster requires a Secret that etcd-guard has no permission to read, and etcd's metrics can't be used, so the leader and the quorum are not protected. If the pods show that etcd's data is on PVCs, and deletion protection is on, an EtcdGuard keeps only the data. Otherwise nothing is protected. An EtcdGuard that has seen a quorum before has this reason too, while it checks pods by the metrics.",
+    METRICS_STEP,
     ...FULL_PROTECTION_STEPS,
   ],
   UnknownConnection: [

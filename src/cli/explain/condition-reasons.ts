@@ -1,4 +1,5 @@
 import type { DenialReason } from '../../decision/denial-reasons.ts';
+import { CREDENTIALS_LINK } from '../../decision/messages/by-metrics.ts';
 import { describeLocalInit, formatGuardCommand, formatRetryCommand } from '../../decision/messages/guard-command.ts';
 import { ADD_MEMBER_LINK, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { describeChartUpgrade } from '../../text/chart-value.ts';
@@ -17,6 +18,11 @@ export const FULL_PROTECTION_STEPS = [
   `To let etcd-guard read all Secrets, ${describeChartUpgrade('autoProtect.secrets=true')}.`,
   `To let it read only the Secrets of this cluster, ${LOCAL_INIT}.`,
 ] as const;
+export const METRICS_STEP =
+  "To protect the leader and the quorum without credentials, let etcd-guard reach etcd's metrics: the client port if it has no TLS, or else an http:// URL in --listen-metrics-urls.";
+const BY_METRICS =
+  "etcd-guard can't log in to etcd, and protects the leader and the quorum by reading etcd's pages /metrics and /health.";
+const WITH_CREDENTIALS = `Credentials would add leadership transfers, alarms, the check for the last good copy, and the commands replace and handoff: ${CREDENTIALS_LINK}.`;
 const SEE_NEEDS_SECRETS = 'If the condition Accepted has the reason NeedsSecrets, see NeedsSecrets instead.';
 
 const ROLLOUT_HELD = 'a rollout or a scale-down is blocked';
@@ -61,7 +67,8 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   ],
   NeedsSecrets: [
     'at most the data is protected',
-    'etcd requires a password or a client certificate, and etcd-guard may not read that Secret. Auto-protect has therefore created an EtcdGuard that never connects to etcd, and keeps only the data. If its condition DeletionProtected is True, the PVCs and their namespace have deletion protection. The leader and the quorum are not protected: any pod can be deleted or evicted (docs/protect/auto-protect.md#with-and-without-credentials).',
+    "etcd requires a password or a client certificate, and etcd-guard may not read that Secret. It can't check etcd by its metrics either: the pods serve none over plain HTTP, or they don't answer, or show no quorum yet. The EtcdGuard therefore keeps only the data. If its condition DeletionProtected is True, the PVCs and their namespace have deletion protection. The leader and the quorum are not protected: any pod can be deleted or evicted (docs/protect/auto-protect.md#with-and-without-credentials).",
+    METRICS_STEP,
     ...FULL_PROTECTION_STEPS,
     'If etcd-guard may read all Secrets already, the credentials were not found or were rejected. The Events say why: `kubectl describe statefulset NAME -n NS`.',
   ],
@@ -166,6 +173,11 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'etcd-guard blocked a StatefulSet earlier, and would now allow the deletion of its next pod. The controller doubles its backoff after each denial, and has not retried yet.',
     RETRY_STEP,
     'If the pod is still not deleted, something else denies its deletion: `kubectl describe statefulset NAME -n NS`.',
+  ],
+  MetricsSilent: [
+    "deletions can't be checked",
+    "etcd-guard asks this etcd cluster by its metrics, and either no member's metrics answer, or those of a working member don't. After two minutes, it stops protecting the leader and the quorum, unless it has seen a quorum with the etcd client before.",
+    "Check etcd's pods, and whether a NetworkPolicy or a service mesh blocks etcd-guard: `kubectl get pods,networkpolicies -n NS`.",
   ],
   NotAsked: [
     "deletions can't be checked",
@@ -278,9 +290,14 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'A member on a local volume stays on its node: to move it, replace the member and its volume.',
   ],
   CredentialsMissing: [
-    'rollouts and drains stop once a member runs a version of etcd that requires a user',
-    "etcd has authentication on, and the EtcdGuard has no spec.members.auth. From 3.4.42, 3.5.28 and 3.6 on, etcd answers etcd-guard's checks only with a user.",
+    'rollouts and drains may stop once a member runs a version of etcd that requires a user',
+    "etcd has authentication on, and the EtcdGuard has no spec.members.auth. From 3.4.42, 3.5.28 and 3.6 on, etcd answers etcd-guard's checks only with a user. An EtcdGuard that auto-protect has created then checks pods by etcd's metrics, if they answer, and can't check the deletion of a PVC.",
     "Put the password of etcd's root user into a Secret, name it in spec.members.auth, and give etcd-guard a Role to read that Secret (docs/reference/etcdguard.md#add-a-password).",
+  ],
+  CredentialsFailing: [
+    "pods are still checked by etcd's metrics",
+    "The EtcdGuard has got credentials, but etcd-guard has not seen a quorum with them. etcd's metrics stay in use until it has.",
+    'Correct spec.members, or the Secrets that it names. The condition Authenticated has the cause: `kubectl describe etcdguard NAME -n NS`.',
   ],
 };
 
@@ -316,6 +333,12 @@ const OTHER_REASONS: Explanations = {
   QuorumSeen: [
     'all is well',
     "etcd-guard has seen a quorum of this cluster, so deletions that can't be checked are denied.",
+  ],
+  MetricsAnswer: ['the leader and the quorum are protected', BY_METRICS, WITH_CREDENTIALS],
+  MemberListEstimated: [
+    'the leader and the quorum are protected',
+    `Before etcd 3.6 the metrics have no member list, so the voters are an estimate. ${BY_METRICS} It misses a voter that was scaled away without \`etcdctl member remove\`, and may take a learner for a voter.`,
+    WITH_CREDENTIALS,
   ],
   ClaimsProtected: ['all is well', 'Deletion protection is on, and covers the PVCs that the message names.'],
   ClaimsOverridden: [

@@ -20,8 +20,8 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       'POD leads etcd cluster NAME',
       'All writes pass through this member. If the message continues with "and can\'t be …", the quorum also needs this member, so an eviction is denied too: see QuorumAtRisk. If the message says that leadership is not transferred, see CorruptAlarm.',
-      'Evict the pod, with the command in the message. etcd-guard then transfers leadership first. It does the same for `kubectl drain`, which evicts all pods on the node.',
-      `Or transfer leadership yourself, then retry: \`${formatGuardCommand('handoff POD -n NS --yes')}\`.`,
+      'Evict the pod, with the command in the message. etcd-guard then transfers leadership first or, if it has no credentials, leaves that to etcd. It does the same for `kubectl drain`, which evicts all pods on the node.',
+      `Or, if etcd-guard has credentials, transfer leadership yourself, then retry: \`${formatGuardCommand('handoff POD -n NS --yes')}\`.`,
     ],
     [
       '… MEMBER did not serve a linearizable read',

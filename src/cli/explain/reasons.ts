@@ -5,7 +5,12 @@ import { AUTO_PROTECT_REASONS } from './auto-protect.ts';
 import type { Explanations } from './explanations.ts';
 import { SEARCH_REASONS } from './search.ts';
 import { DENIALS } from './denials.ts';
-import { READINESS_GATE_REASONS, LOCK_CONDITION_REASONS, GUARD_CONDITION_REASONS } from './condition-reasons.ts';
+import {
+  READINESS_GATE_REASONS,
+  LOCK_CONDITION_REASONS,
+  GUARD_CONDITION_REASONS,
+  METRICS_STEP,
+} from './condition-reasons.ts';
 
 function describeOverride(risk: string, object = 'pod POD'): string {
   return `Override (${risk}): \`kubectl annotate ${object} -n NS ${formatBreakGlassArguments(SHELL_EXPIRY)}\`, then retry the deletion within 15 minutes.`;
@@ -14,7 +19,7 @@ function describeOverride(risk: string, object = 'pod POD'): string {
 const POD_DECISION_REASONS: Explanations<Reason> = {
   NotGuarded: [
     'allowed',
-    'No EtcdGuard in its namespace selects the pod, so it is not protected. Pods of Jobs are not members, and are never protected. `check` and `status` also give this reason if the EtcdGuard keeps only the data: see NeedsSecrets.',
+    'No EtcdGuard in its namespace selects the pod, so it is not protected. Pods of Jobs are not members, and are never protected.',
     "If the pod runs etcd, compare the EtcdGuard's spec.selector with the pod's labels: `kubectl get etcdguards -n NS -o yaml`, `kubectl get pod POD -n NS --show-labels`.",
   ],
   AlreadyGoing: [
@@ -156,6 +161,11 @@ const OTHER_REASONS: Explanations = {
     'allowed by policy (Event)',
     'The quorum needs the pod, but policy.quorum is Warn: the deletion was allowed.',
     `Check etcd now: \`${formatGuardCommand('status -A')}\`. Set policy.quorum to Enforce if that is not what you want.`,
+  ],
+  MetricsLost: [
+    'pods are no longer checked (Event)',
+    "etcd-guard has stopped asking etcd by its metrics, because they did not answer for two minutes, or because a pod no longer serves them over plain HTTP. Until they answer again, the EtcdGuard keeps only the data. If it has seen a quorum with the etcd client before, it denies the deletions that it can't check instead.",
+    METRICS_STEP,
   ],
   RolloutHeld: [
     'a rollout or a scale-down is blocked (Event)',

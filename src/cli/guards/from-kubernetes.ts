@@ -26,7 +26,7 @@ import { NodeCache } from '../../status/placement.ts';
 import { ExpiringCache } from '../../concurrency/expiring-cache.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
 import { describeError, CommandError } from '../command.ts';
-import { connectForCommand } from '../connect.ts';
+import { connectForCommand, connectToMetricsForCommand } from '../connect.ts';
 import type { CommandContext } from '../context.ts';
 import { loadHooks } from '../hooks.ts';
 import type { SkippedCluster, UnguardedCluster } from '../status/report.ts';
@@ -65,6 +65,7 @@ export async function openKubernetes(
   const reader = new ClusterReader({
     api,
     connect: connectForCommand,
+    askByMetrics: connectToMetricsForCommand(),
     readsAllSecrets: environment['ETCD_GUARD_READS_ALL_SECRETS'] === 'true',
     nowMs: () => Date.now(),
     onView: () => undefined,

@@ -1,4 +1,5 @@
 import { buildClusterView } from '../../decision/cluster-view.ts';
+import { describeLocalInit } from '../../decision/messages/guard-command.ts';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import { toGuardReference, type ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { ConfigOf } from '../options.ts';
@@ -115,6 +116,10 @@ function listEffectiveGuards(snapshots: readonly GuardSnapshot[], name: string |
  */
 async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedCluster): Promise<Plan> {
   const { cluster } = selectedCluster;
+  if (cluster.guard.access !== undefined) {
+    const message = `etcd-guard can't log in to etcd cluster ${toObjectKey(cluster.guard)}, so it can't move its leadership. To give it the credentials, ${describeLocalInit(cluster.guard)}`;
+    throw new CommandError([message], 3);
+  }
   if (cluster.failure === undefined) {
     const answers = await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS);
     const round = { answers, view: buildClusterView(cluster, answers) };

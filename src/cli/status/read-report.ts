@@ -2,11 +2,12 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import type { ConfigOf } from '../options.ts';
 import { ApiError } from '../../kubernetes/api/api.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
-import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
+import { getLastKnownVoters, parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { hasNoAnswers, overrideIfUnprotected, type DryRunResult } from '../../status/dry-run.ts';
 import { describeNoAnswers, observe, type GuardSnapshot, type Observation } from '../../status/observation.ts';
 import { describeDeletionProtection, describeMissingDeletionProtection } from '../../status/deletion-protection.ts';
 import { describeLeftovers } from '../../status/leftovers/leftovers.ts';
+import { describeMetricsAccess } from '../../status/metrics-condition.ts';
 import { getRecordedMode, MODE_NAMES, toAuditCondition } from '../../status/mode.ts';
 import { describeProblems } from '../../status/problems.ts';
 import { describeWeaknesses } from '../../status/weaknesses.ts';
@@ -20,7 +21,7 @@ import { AUDIT_MODE_NOTE, withRecordedMode } from './mode.ts';
 import { describeNotInForce } from './not-in-force.ts';
 import {
   describePodsWithoutVerdict,
-  hasVerdict,
+  haveVerdicts,
   listSpecNotes,
   toPodReport,
   buildGuardReport,
@@ -99,6 +100,7 @@ async function readGuardReport(
     ...(await semaphore.run(() => readRecoveryNotes(snapshot, report.item.status))),
     ...describeProblems(report.item.status),
     ...listSpecNotes(isAuditMode ? toAuditCondition(snapshot.accepted) : snapshot.accepted),
+    ...describeMetricsAccess(report.item.status),
     ...describeDeletionProtection(report.item.status),
     ...describeMissingDeletionProtection(snapshot),
   ];
@@ -180,13 +182,13 @@ function buildRecordedReport(
     memberAnswers: null,
     leaderless: false,
     notes: [...notes, ...hint],
-    isConclusive: pods.every(hasVerdict),
+    isConclusive: haveVerdicts(pods, snapshot.cluster.guard),
   };
 }
 
 /** True if the stored status describes the cluster, and not just reservations or a failure to reach it. */
 function hasRecordedStatus({ object }: GuardSnapshot): boolean {
-  return parseGuardStatus(object).voters !== undefined;
+  return getLastKnownVoters(parseGuardStatus(object)) !== undefined;
 }
 
 async function checkPodViaWebhook(

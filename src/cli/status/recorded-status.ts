@@ -1,5 +1,5 @@
 import type { StoredObject } from '../../status/observation.ts';
-import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
+import { getLastKnownVoters, parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { nonEmpty, toRecord } from '../../text/json.ts';
 import { capitalize } from '../../text/sentence.ts';
 
@@ -16,9 +16,9 @@ export function getLastStatusWrite({ metadata }: StoredObject): string | null {
  * records no voters.
  */
 export function describeLastKnownVoters(object: StoredObject, nowMs: number): readonly string[] {
-  const { voters, conditions = [] } = parseGuardStatus(object);
-  const reachable = conditions.find(({ type }) => type === 'Reachable');
-  if (voters === undefined || reachable === undefined) return [];
+  const status = parseGuardStatus(object);
+  const reachable = status.conditions?.find(({ type }) => type === 'Reachable');
+  if (getLastKnownVoters(status) === undefined || reachable === undefined) return [];
   const note = 'Voters and quorum are those of the last member list that a quorum agreed on';
   if (reachable.status === 'True') return [`${note}.`];
   const timestamp = reachable.lastTransitionTime;

@@ -1,6 +1,6 @@
 import { describeSeveralClusters } from '../../decision/messages/several-clusters.ts';
 import { getMemberName, type ClusterView } from '../../decision/cluster-view.ts';
-import type { Reason } from '../../decision/situation.ts';
+import type { Guard, Reason } from '../../decision/situation.ts';
 import { describeMissingMemberList } from '../../decision/messages/format.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import type { DisplayedStatus } from '../../status/cluster-status.ts';
@@ -127,7 +127,12 @@ export function buildGuardReport(observation: Observation): GuardReport {
 }
 
 function isConclusive({ guard, view, pods }: Observation): boolean {
-  return (view?.memberListState === 'agreed' || guard.access === 'none') && pods.every(hasVerdict);
+  return (view?.memberListState === 'agreed' || guard.access === 'none') && haveVerdicts(pods, guard);
+}
+
+/** True if each pod has a verdict. Where only the data is kept, an allow without a check is all that is expected. */
+export function haveVerdicts(pods: readonly PodReport[], { access }: Guard): boolean {
+  return pods.every((pod) => hasVerdict(pod) || (access === 'none' && pod.decision === 'allow'));
 }
 
 /** Keeps only the fields that are printed in `pods`. */
@@ -135,7 +140,7 @@ export function toPodReport({ pod, decision, reason, message }: PodReport): PodR
   return { pod, decision, reason, message };
 }
 
-export function hasVerdict({ decision, reason }: PodReport): boolean {
+function hasVerdict({ decision, reason }: PodReport): boolean {
   return decision !== null && reason !== 'Unverifiable';
 }
 

@@ -12,6 +12,7 @@ import { isSilentOnLostNode } from '../lost-node.ts';
 import { describeOperatorCheck } from '../operator.ts';
 import { formatBreakGlassCommand, describeInactiveBreakGlass } from '../rules/break-glass.ts';
 import { type TargetFacts, type PodFacts } from '../situation.ts';
+import { findAlarmAdvice, withEndOfSilence } from './by-metrics.ts';
 import { findDeletedOwnerAdvice } from './deletion-protection.ts';
 import { formatSuspendCommand } from './guard-command.ts';
 import { withLostNodeRepair } from './lost-node-repair.ts';
@@ -46,7 +47,10 @@ export interface PodDenial extends DenialParts {
  * message always explains the problem and shows the command that fixes it.
  */
 export function formatPodDenial(context: MessageContext, denial: PodDenial): string {
-  const { offersOverride = false, ...parts }: PodDenial = describeHeldShutdown(context) ?? denial;
+  const { offersOverride = false, ...parts } = withEndOfSilence<PodDenial>(
+    describeHeldShutdown(context) ?? denial,
+    context.situation,
+  );
   const breakGlassProblem = describeInactiveBreakGlass(context.situation.target.breakGlass, context.situation.nowMs);
   const lostNode = describeLostNode(context);
   const override = offersOverride || breakGlassProblem !== null ? [buildOverrideAdvice(context)] : [];
@@ -205,6 +209,8 @@ function buildWaitForVotersAdvice({ situation, view }: MessageContext): Advice {
 /** Advises on a proof that has failed. A member that answers but serves no read often waits for its disk. */
 export function buildFailedProofAdvice(context: MessageContext): readonly Advice[] {
   const { proof } = context.situation;
+  const alarmAdvice = findAlarmAdvice(context.situation);
+  if (alarmAdvice !== null) return [alarmAdvice];
   const stalledPods = context.remainingHealthyVoters
     .flatMap(({ pods }) => pods)
     .filter((pod) => proof?.get(pod)?.served === false);

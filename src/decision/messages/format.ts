@@ -81,8 +81,10 @@ export function formatClusterSummary({ memberId, candidateIds, view, situation }
   if (view === null || view.memberListState !== 'agreed') return '';
   const qualifier = candidateIds.length > 1 ? 'perhaps ' : '';
   const id = memberId === null ? '' : `${qualifier}member ${memberId}, `;
+  const byMetrics = view.fromMetrics?.isListEstimated ? 'voters estimated from metrics' : 'by metrics';
+  const source = view.fromMetrics === undefined ? `term ${view.term ?? '?'}` : byMetrics;
   const { healthyVoters } = withReadResults(view, situation);
-  return `${id}term ${view.term ?? '?'}; ${healthyVoters}/${view.voters} voters healthy, quorum ${view.quorum}`;
+  return `${id}${source}; ${healthyVoters}/${view.voters} voters healthy, quorum ${view.quorum}`;
 }
 
 export function describeRemainingVoters({ remainingHealthyVoters }: MessageContext): string {

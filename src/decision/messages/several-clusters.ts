@@ -1,6 +1,6 @@
 import { compareNames } from '../../text/compare-names.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import type { Answer, PodFacts, StatusAnswer } from '../situation.ts';
+import { NO_CLUSTER_ID, type Answer, type PodFacts, type StatusAnswer } from '../situation.ts';
 import { formatNames } from './format.ts';
 import { formatRepairLink } from './repair-page.ts';
 
@@ -19,7 +19,9 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   readonly advice: string;
 } {
   const groups = groupByCluster(answers ?? new Map());
-  const parts = groups.map(({ pods, answer }) => `${formatNames(pods)} for cluster id ${answer.clusterId}`);
+  const parts = groups.map(({ pods, answer: { clusterId } }) =>
+    clusterId === NO_CLUSTER_ID ? formatNames(pods) : `${formatNames(pods)} for cluster id ${clusterId}`,
+  );
   const clusterCount = groups.filter(formsQuorum).length;
   const count = clusterCount > 2 ? clusterCount : 'two';
   const cause = `its pods answer for ${count} clusters, each with a quorum (${parts.join('; ')})`;

@@ -1,6 +1,7 @@
 import type { Advice } from '../../text/denial.ts';
 import {
   acceptsDowntime,
+  isAskedByMetrics,
   isConfirmedLeader,
   mustAwaitExpiry,
   hasTooFewVoters,
@@ -29,6 +30,7 @@ import {
   describeRemainingAndRequiredVoters,
   type PodDenial,
 } from '../messages/advice.ts';
+import { findAlarmAdvice } from '../messages/by-metrics.ts';
 import { formatGuardCommand } from '../messages/guard-command.ts';
 import {
   describeRequest,
@@ -93,6 +95,8 @@ function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofSt
   if (findProofFailure(context) !== null || successor === null || context.memberId === null)
     return deny('LeaderProtected');
   const reason = getAllowReasonAsFollower(context);
+  // Without a login, leadership can't be moved. etcd moves it when it gets SIGTERM.
+  if (isAskedByMetrics(context)) return allow(reason, { reserve: 'required' });
   if (request.dryRun) return { ...allow(reason, { reserve: 'required' }), successor: successor.pod };
   return {
     kind: 'handOff',
@@ -140,6 +144,7 @@ function canTransferLeadership(context: RuleContext): boolean {
 
 /** True if the target is the leader, and only a failed proof could prevent its hand-off. */
 export function wouldHandOff(context: RuleContext): boolean {
+  if (isAskedByMetrics(context)) return false;
   return isConfirmedLeader(context) && canAttemptHandOff(context) && wouldBeAllowedAsFollower(context);
 }
 
@@ -219,6 +224,7 @@ function describeAnsweringLeader(context: MessageContext, leaderClause: string, 
         handOffFailure,
       ],
       next: buildFailedProofAdvice(context),
+      offersOverride: findAlarmAdvice(context.situation) !== null,
     };
   }
   const { handOff } = context.situation;
@@ -230,14 +236,16 @@ function describeAnsweringLeader(context: MessageContext, leaderClause: string, 
     ];
     return { why, next: [], offersOverride: true };
   }
-  const followers = context.remainingHealthyVoters.flatMap((member) => member.pods.slice(0, 1)).sort();
-  return {
-    why: [`${leaderClause}.`, handOffFailure],
-    next: [
-      buildEvictionAdvice(context) ?? buildHandOffAdvice(context),
-      [`or delete a follower: ${formatNames(followers)}`],
-    ],
-  };
+  return { why: [`${leaderClause}.`, handOffFailure], ...adviseOnHealthyLeader(context) };
+}
+
+function adviseOnHealthyLeader(context: MessageContext): Omit<PodDenial, 'why'> {
+  const followers = formatNames(context.remainingHealthyVoters.flatMap((member) => member.pods.slice(0, 1)).sort());
+  const step = buildEvictionAdvice(context) ?? (isAskedByMetrics(context) ? null : buildHandOffAdvice(context));
+  if (step !== null) return { next: [step, [`or delete a follower: ${followers}`]] };
+  // Such a caller is denied only until an earlier reservation has expired, or because the review ran out of time.
+  if (isCallerEligibleForHandOff(context)) return { next: [['retry in a minute']] };
+  return { next: [[`delete a follower instead: ${followers}`]], offersOverride: true };
 }
 
 /** Suggests `etcd-guard handoff`. Unlike etcdctl, it takes the certificates, keys and user from the EtcdGuard. */
@@ -253,11 +261,9 @@ function buildHandOffAdvice(context: MessageContext): Advice {
  * Suggests an eviction, which needs access only to pods, not to etcd. Returns null if an eviction
  * would be denied too.
  */
-function buildEvictionAdvice({
-  guard,
-  targetReservation,
-  situation: { request, target },
-}: MessageContext): Advice | null {
+function buildEvictionAdvice(context: MessageContext): Advice | null {
+  const { guard, targetReservation } = context;
+  const { request, target } = context.situation;
   if (guard === null || targetReservation !== null) return null;
   const evictionGetsHandOff = isEligibleForHandOff(guard.policy, 'eviction', request.user);
   // If this request was already eligible for a hand-off, an eviction would fail in the same way.
@@ -265,7 +271,9 @@ function buildEvictionAdvice({
   const { namespace, name } = target;
   // kubectl has no evict command, and drain affects the whole node.
   return [
-    'evict it, which moves leadership first (kubectl drain does the same)',
+    isAskedByMetrics(context)
+      ? 'evict it, as kubectl drain does. etcd then transfers leadership while it shuts down'
+      : 'evict it, which moves leadership first (kubectl drain does the same)',
     `echo '{"metadata":{"name":"${name}"}}' | kubectl create --raw /api/v1/namespaces/${namespace}/pods/${name}/eviction -f -`,
   ];
 }

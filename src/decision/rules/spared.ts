@@ -1,4 +1,4 @@
-import { isConfirmedLeader, countRequiredVoters, type MessageContext } from '../rule-context.ts';
+import { isAskedByMetrics, isConfirmedLeader, countRequiredVoters, type MessageContext } from '../rule-context.ts';
 import {
   formatClusterSummary,
   formatHealthyVoterCount,
@@ -29,8 +29,11 @@ export const messages: RuleMessages = {
       : [],
 };
 
-/** Describes the target's role. The target can be the leader in a dry run, where leadership is not really moved. */
+/** Describes the target's role. It can be the leader in a dry run, and where etcd-guard can't move leadership. */
 function describeRole(context: MessageContext): string {
-  if (isConfirmedLeader(context)) return `leads ${formatClusterName(context)} but would transfer leadership first`;
-  return `follows in ${formatClusterName(context)}`;
+  if (!isConfirmedLeader(context)) return `follows in ${formatClusterName(context)}`;
+  const transfer = isAskedByMetrics(context)
+    ? 'transfers leadership when it gets SIGTERM'
+    : 'would transfer leadership first';
+  return `leads ${formatClusterName(context)} but ${transfer}`;
 }

@@ -4,6 +4,7 @@ import {
   answersForAnotherCluster,
   findLastCopyRisk,
   hasNeverSeenQuorum,
+  isAskedByMetrics,
   losesVolume,
   type MessageContext,
   type RuleContext,
@@ -28,6 +29,7 @@ import {
   listSilentPods,
   formatRetrySuffix,
 } from '../messages/format.ts';
+import { buildSilentMetricsAdvice } from '../messages/by-metrics.ts';
 import { describeChangedCredentials } from '../messages/rejected-credentials.ts';
 import { formatRepairLink } from '../messages/repair-page.ts';
 import { describeSeveralClusters } from '../messages/several-clusters.ts';
@@ -239,7 +241,7 @@ function describeUnreachable(context: MessageContext): PodDenial | null {
   const cause = hasSingleCause ? causes[0] : 'no member answers';
   return {
     why: [
-      `etcd-guard can't reach ${formatClusterName(context)} (${cause})${formatStaysSuffix(context)}.`,
+      `etcd-guard can't reach ${isAskedByMetrics(context) ? 'the metrics of ' : ''}${formatClusterName(context)} (${cause})${formatStaysSuffix(context)}.`,
       describeDataAtRisk(context),
     ],
     next: findNotStartedAdvice(context) ?? [buildUnreachableAdvice(context)],
@@ -248,6 +250,8 @@ function describeUnreachable(context: MessageContext): PodDenial | null {
 }
 
 function buildUnreachableAdvice(context: MessageContext): Advice {
+  if (isAskedByMetrics(context))
+    return findMissingPodsAdvice(context.situation) ?? buildSilentMetricsAdvice(context.situation.target.namespace);
   const check = `check etcd's pods. If they run, check port, addresses, tls and auth in spec.members of EtcdGuard ${formatGuardName(context)}`;
   return findHangingAdvice(context) ?? findOutOfReachAdvice(context.situation) ?? [check];
 }

@@ -108,9 +108,11 @@ export class AutoProtectController {
     }
   }
 
-  #getRequeueDelayMs({ reason, involvedObject, error, hasNoLeader }: Finding, retryMs: number): number {
+  #getRequeueDelayMs({ reason, involvedObject, error, hasNoLeader, access }: Finding, retryMs: number): number {
     if (reason === 'GuardDeleted') return this.#context.backoff.getRemainingMs(involvedObject.uid ?? '');
-    return NO_RETRY_REASONS.has(reason) && error === undefined && !hasNoLeader ? RESYNC_MS : retryMs;
+    // While the metrics are in use, a retry may find credentials.
+    const mayChange = error !== undefined || hasNoLeader === true || access === 'metrics';
+    return NO_RETRY_REASONS.has(reason) && !mayChange ? RESYNC_MS : retryMs;
   }
 
   /** Stores the findings of a namespace, and records an Event for each etcd whose Event is new or due again. */
@@ -130,9 +132,9 @@ export class AutoProtectController {
     else this.#findings.set(namespace, findings);
   }
 
-  #isEventDue({ reason, involvedObject, keepsOnlyData }: Finding, previous: Finding | undefined): boolean {
+  #isEventDue({ reason, involvedObject, keepsOnlyData, access }: Finding, previous: Finding | undefined): boolean {
     if (previous === undefined || buildFindingEvent(previous)?.reason !== reason) return true;
-    if (isUnprotected(reason) && previous.keepsOnlyData !== keepsOnlyData) return true;
+    if (isUnprotected(reason) && (previous.keepsOnlyData !== keepsOnlyData || previous.access !== access)) return true;
     const recordedAt = this.#recordedAt.get(involvedObject.uid ?? '') ?? -Infinity;
     return isUnprotected(reason) && performance.now() - recordedAt >= REPUBLISH_MS;
   }

@@ -85,7 +85,7 @@ export interface Finding extends ReconcileResult {
   readonly podCount: number;
   /** How the etcd's guard asks etcd. Absent if it has no guard, or one that uses the etcd client. */
   readonly access?: EtcdAccess;
-  /** True if the etcd's guard has never seen a quorum, but its deletion protection keeps PVCs. */
+  /** True if the etcd's guard does not protect its pods yet, but its deletion protection keeps PVCs. */
   readonly keepsOnlyData?: boolean;
 }
 
@@ -116,7 +116,9 @@ export function buildFindingEvent(finding: Finding): NewEvent | null {
   return { ...event, type: 'Warning', message: `${describeGap(finding)}: ${explanation}` };
 }
 
-function describeGap({ involvedObject, keepsOnlyData }: Finding): string {
+function describeGap({ involvedObject, reason, access, keepsOnlyData }: Finding): string {
+  if (access === 'metrics' && reason !== 'LabelRemoved')
+    return `EtcdGuard ${involvedObject.name} can't log in to this etcd, and checks its pods by its metrics`;
   return keepsOnlyData
     ? `EtcdGuard ${involvedObject.name} keeps only the data of this etcd. The leader and the quorum are not protected`
     : 'This etcd is not protected';

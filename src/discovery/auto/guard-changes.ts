@@ -3,6 +3,7 @@ import { isNamedAfter } from '../../decision/ordinals.ts';
 import type { KubernetesObject } from '../../kubernetes/api/api.ts';
 import { configMapsIn } from '../../kubernetes/api/resources.ts';
 import { hasCredentials } from '../../kubernetes/guards/auto-made.ts';
+import { getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
 import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
 import type { LabelSelector } from '../../kubernetes/guards/label-selector.ts';
 import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
@@ -38,15 +39,26 @@ export async function discoverChanges(
   sources: DiscoverySources,
   quorumPolicy: QuorumPolicy,
 ): Promise<DiscoveredFields & { readonly needsSecrets?: boolean }> {
-  const { guard } = stored;
+  const { object, guard } = stored;
+  const changes = chooseQuorumAndSelector(etcd, guard, quorumPolicy);
+  if (changes === null) return {};
+  const isClientFailing = reportsNoLeader(guard) || getEtcdAccess(object) === 'metrics';
+  // If the selector misses members, that may be why the status names no leader.
+  const mayNeedNewConnection = isClientFailing && selectsAllMembers(guard.spec.selector, etcd);
+  return mayNeedNewConnection ? { ...changes, ...(await findNewConnection(etcd, stored, sources)) } : changes;
+}
+
+/** Returns the fields that follow from the etcd's pods and status, or null while the etcd is stopped on purpose. */
+export function chooseQuorumAndSelector(
+  etcd: FoundEtcd,
+  guard: EtcdGuard,
+  quorumPolicy: QuorumPolicy,
+): DiscoveredFields | null {
   if (etcd.replicas === 0 || guard.spec.suspend === true) {
     quorumPolicy.forget(etcd.object.metadata.uid);
-    return {};
+    return null;
   }
-  const changes = { quorum: quorumPolicy.choose(etcd, guard), selector: chooseSelector(etcd, guard) };
-  // If the selector misses members, that may be why the status names no leader.
-  const mayNeedNewConnection = reportsNoLeader(guard) && selectsAllMembers(guard.spec.selector, etcd);
-  return mayNeedNewConnection ? { ...changes, ...(await findNewConnection(etcd, stored, sources)) } : changes;
+  return { quorum: quorumPolicy.choose(etcd, guard), selector: chooseSelector(etcd, guard) };
 }
 
 /** Returns the selector that the guard should have. It also replaces a stored selector that is not exact. */
@@ -74,7 +86,7 @@ function selectsMembersOutside({ kind, object, selectPodsOutsideEtcd }: FoundEtc
   return memberPods.some((pod) => isNamedAfter(pod, name)) && memberPods.some((pod) => !isNamedAfter(pod, name));
 }
 
-/** Looks for connection settings for a guard whose status names no leader. An empty result keeps the current ones. */
+/** Looks for connection settings for a guard whose etcd client sees no leader. An empty result keeps the current ones. */
 async function findNewConnection(
   etcd: FoundEtcd,
   { object, guard }: ValidGuard,

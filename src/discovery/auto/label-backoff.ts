@@ -14,6 +14,11 @@ export class LabelBackoff {
     return Math.max(0, atMs + delayMs - performance.now());
   }
 
+  /** True if the label was written within the last two minutes. */
+  wasWritten(namespace: string): boolean {
+    return this.#writes.has(namespace);
+  }
+
   recordWrite(namespace: string): void {
     const nowMs = performance.now();
     for (const [name, { atMs }] of this.#writes) {

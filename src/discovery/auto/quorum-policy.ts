@@ -1,4 +1,4 @@
-import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
+import { getLastKnownVoters, type EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../../decision/cluster-view.ts';
 import type { FoundEtcd } from './found-etcd.ts';
 
@@ -17,7 +17,8 @@ export class QuorumPolicy {
    * A learner shows that a replacement is still under way, however long it takes.
    */
   choose(etcd: FoundEtcd, { spec, status }: EtcdGuard): 'Enforce' | 'Warn' {
-    const { voters = Infinity, expectedVoters = voters, members = [] } = status;
+    const voters = getLastKnownVoters(status) ?? Infinity;
+    const { expectedVoters = voters, members = [] } = status;
     const { uid } = etcd.object.metadata;
     // Without a quorum the status keeps the members' ids, but not their roles.
     const hasLearner = members.filter(({ id }) => id !== undefined).length > voters;

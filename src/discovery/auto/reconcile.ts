@@ -1,8 +1,7 @@
 import { ApiError, isTransient, orApiError } from '../../kubernetes/api/api.ts';
 import { formatNames } from '../../text/names.ts';
-import { getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
+import { findMetricsCondition, getAccessWithoutMetrics, getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
 import { listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
-import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
 import type { Pod } from '../../objects/pod.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import { findMembers } from '../clusters.ts';
@@ -20,7 +19,13 @@ import {
   type Finding,
   type ReconcileResult,
 } from './findings.ts';
-import { chooseSelector, discoverChanges, reportsNoLeader, type ValidGuard } from './guard-changes.ts';
+import {
+  chooseQuorumAndSelector,
+  chooseSelector,
+  discoverChanges,
+  reportsNoLeader,
+  type ValidGuard,
+} from './guard-changes.ts';
 import { GuardWriter, toGuardReference, type WriterContext } from './guard-writer.ts';
 import { buildGuard, buildUserGuardPatch, buildUpdatePatch, type DiscoveredFields } from './guard-object.ts';
 import type { LabelBackoff } from './label-backoff.ts';
@@ -41,6 +46,7 @@ import {
   getPodsOrTemplate,
   hasCertainClaims,
   mayHaveQuorum,
+  servesMetrics,
   type FoundEtcd,
 } from './found-etcd.ts';
 import type { QuorumPolicy } from './quorum-policy.ts';
@@ -87,12 +93,22 @@ export async function reconcile(namespace: string, context: ReconcileContext): P
 async function restoreLabel(state: NamespaceState, context: ReconcileContext): Promise<NamespaceState | ApiError> {
   const { labelBackoff, recordEvent } = context;
   if (!isLabelMissing(state) || labelBackoff.getRemainingMs(state.name) > 0) return state;
+  const isFirstLabel = !labelBackoff.wasWritten(state.name) && state.autoGuards.some(hasJustBegunWithMetrics);
   labelBackoff.recordWrite(state.name);
   const namespace = await orApiError(new GuardWriter(state.namespace, context).labelNamespace());
   if (namespace instanceof ApiError) return namespace;
   const userGuards = state.userGuards.map(({ object }) => toGuardReference(object));
-  recordEvent(buildLabelRestoredEvent([...listLiveEtcds(state).map(toReference), ...userGuards], state.name));
+  const involvedObjects = [...listLiveEtcds(state).map(toReference), ...userGuards];
+  if (!isFirstLabel) recordEvent(buildLabelRestoredEvent(involvedObjects, state.name));
   return { ...state, namespace };
+}
+
+const JUST_BEGUN_MS = 60_000;
+
+/** Such a guard needed no label until a moment ago, so nobody has removed the label. */
+function hasJustBegunWithMetrics({ object, guard }: StoredGuard): boolean {
+  const sinceMs = Date.parse(findMetricsCondition(guard?.status ?? {})?.lastTransitionTime ?? '');
+  return getAccessWithoutMetrics(object) === 'none' && Date.now() - sinceMs < JUST_BEGUN_MS;
 }
 
 class Reconciliation {
@@ -183,9 +199,10 @@ class Reconciliation {
   /** Says that data is kept only once PVCs are recorded, because the API server may reject the records. */
   #describeGuard(etcd: FoundEtcd): Pick<Finding, 'access' | 'keepsOnlyData'> {
     const { object, guard } = this.#findAutoGuard(etcd) ?? {};
-    if (object === undefined || guard?.hasSeenQuorum !== false) return {};
-    const keepsOnlyData = !this.#context.isAuditing && listProtectedClaims(object).length > 0;
+    if (object === undefined || guard === undefined) return {};
     const access = getEtcdAccess(object);
+    const keepsData = !this.#context.isAuditing && listProtectedClaims(object).length > 0;
+    const keepsOnlyData = keepsData && !isInForce({ object, guard });
     return { ...(access !== 'client' && { access }), ...(keepsOnlyData && { keepsOnlyData }) };
   }
 
@@ -203,7 +220,8 @@ class Reconciliation {
     // etcd is paused, and that list may be missing here.
     const isScaledToZero = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
     const result =
-      findNamespaceLabelProblem(this.#state) ?? getGuardState(isScaledToZero, autoGuard.guard, { kind: 'incomplete' });
+      findNamespaceLabelProblem(this.#state) ??
+      getGuardState(isScaledToZero, { object: autoGuard.object, guard: autoGuard.guard }, { kind: 'incomplete' });
     return { ...result, error };
   }
 
@@ -261,9 +279,8 @@ class Reconciliation {
     const connection = await this.#discoverNewEtcd(etcd);
     if (!('reason' in connection)) return this.#writeNewGuard(etcd, withQuorumPolicy(etcd, connection));
     const selector = buildGuardSelector(etcd);
-    const canKeepData =
-      connection.reason === 'NeedsSecrets' && this.#context.deletionProtection && hasCertainClaims(etcd);
-    if (!canKeepData || selector === null) return connection;
+    const isOfUse = (this.#context.deletionProtection && hasCertainClaims(etcd)) || servesMetrics(etcd);
+    if (connection.reason !== 'NeedsSecrets' || !isOfUse || selector === null) return connection;
     return this.#writeNewGuard(etcd, withQuorumPolicy(etcd, { fields: { selector, dataOnly: true }, voters: null }));
   }
 
@@ -277,23 +294,35 @@ class Reconciliation {
   }
 
   /**
-   * Looks for a connection as if the etcd had no guard, and reports the same. A connection is patched into the guard,
-   * which therefore keeps its records all the way to full protection.
+   * Looks for a connection as if the etcd had no guard. A connection is patched into the guard, which therefore keeps its
+   * records, and its protection by the metrics, all the way to full protection.
    */
-  async #updateDataOnlyGuard(etcd: FoundEtcd, { object, guard }: ValidGuard): Promise<ReconcileResult> {
-    const connection = await this.#discoverForDataOnlyGuard(etcd);
-    const [result, fields]: readonly [ReconcileResult, DiscoveredFields] =
-      'reason' in connection
-        ? [connection, { selector: chooseSelector(etcd, guard) }]
-        : [{ reason: 'Pending' }, { ...withQuorumPolicy(etcd, connection), dataOnly: false }];
-    const update = buildUpdatePatch(object, etcd, { ...fields, deletionProtection: this.#context.deletionProtection });
-    const error = update && (await orApiError(this.#writer.patch(object, update)));
-    if (!(error instanceof ApiError)) return result;
-    return 'reason' in connection ? { ...result, error } : toCreateFailure(error);
+  async #updateGuardWithoutClient(etcd: FoundEtcd, stored: ValidGuard, takeover: Takeover): Promise<ReconcileResult> {
+    const { object, guard } = stored;
+    const { deletionProtection, quorumPolicy } = this.#context;
+    const connection = await this.#discoverForGuardWithoutClient(etcd);
+    if (!('reason' in connection)) {
+      const fields = { ...withQuorumPolicy(etcd, connection), dataOnly: false, deletionProtection };
+      const update = buildUpdatePatch(object, etcd, fields);
+      const error = update && (await orApiError(this.#writer.patch(object, update)));
+      return error instanceof ApiError ? toCreateFailure(error) : { reason: 'Pending' };
+    }
+    if (getEtcdAccess(object) === 'metrics') {
+      const state = findNamespaceLabelProblem(this.#state) ?? getGuardState(etcd.replicas === 0, stored, takeover);
+      return this.#patchGuard(etcd, stored, chooseQuorumAndSelector(etcd, guard, quorumPolicy) ?? {}, state);
+    }
+    // The first status shows whether the metrics answer.
+    const isUntried = guard.status.observedGeneration === undefined && servesMetrics(etcd);
+    return this.#patchGuard(
+      etcd,
+      stored,
+      { selector: chooseSelector(etcd, guard) },
+      isUntried ? { reason: 'Pending' } : connection,
+    );
   }
 
   /** Returns a connection only once the namespace has the label that a connected guard needs. */
-  async #discoverForDataOnlyGuard(etcd: FoundEtcd): Promise<ChosenConnection | ReconcileResult> {
+  async #discoverForGuardWithoutClient(etcd: FoundEtcd): Promise<ChosenConnection | ReconcileResult> {
     if (etcd.replicas === 0) return { reason: 'ScaledToZeroOrPaused' };
     // A user guard is taking over, or the pods are not there yet.
     if (!(await this.#needsGuard(etcd))) return { reason: 'Pending' };
@@ -311,15 +340,26 @@ class Reconciliation {
     this.#context.backoff.recordPresent(etcd.object.metadata.uid);
     // `guard` is undefined if a user's edit has made the EtcdGuard's spec invalid. Its status already reports that.
     if (guard === undefined) return null;
-    if (getEtcdAccess(object) === 'none') return this.#updateDataOnlyGuard(etcd, { object, guard });
+    const stored = { object, guard };
+    if (getAccessWithoutMetrics(object) === 'none') return this.#updateGuardWithoutClient(etcd, stored, takeover);
     const namespaceLabelProblem = findNamespaceLabelProblem(this.#state);
-    const state = namespaceLabelProblem ?? getGuardState(etcd.replicas === 0, guard, takeover);
-    const { quorumPolicy, deletionProtection } = this.#context;
+    const state = namespaceLabelProblem ?? getGuardState(etcd.replicas === 0, stored, takeover);
+    const { quorumPolicy } = this.#context;
     // Without the label, a NetworkPolicy may block the connection, which says nothing about its settings.
     const { needsSecrets, ...changes } =
-      namespaceLabelProblem === null ? await discoverChanges(etcd, { object, guard }, this.#sources, quorumPolicy) : {};
+      namespaceLabelProblem === null ? await discoverChanges(etcd, stored, this.#sources, quorumPolicy) : {};
     const result: ReconcileResult = needsSecrets && guard.hasSeenQuorum ? { reason: 'NeedsSecrets' } : state;
-    const update = buildUpdatePatch(object, etcd, { ...changes, deletionProtection });
+    return this.#patchGuard(etcd, stored, changes, result);
+  }
+
+  /** Writes the changes, and returns `result`. */
+  async #patchGuard(
+    etcd: FoundEtcd,
+    { object }: ValidGuard,
+    changes: DiscoveredFields,
+    result: ReconcileResult,
+  ): Promise<ReconcileResult> {
+    const update = buildUpdatePatch(object, etcd, { ...changes, deletionProtection: this.#context.deletionProtection });
     if (update === null) return result;
     const error = await orApiError(this.#writer.patch(object, update));
     // A failed patch leaves the guard unchanged, so the state of the etcd is the same.
@@ -347,12 +387,17 @@ function nameOverlappingPods(etcd: FoundEtcd): string {
 }
 
 /** Returns the state of an etcd that has a valid auto-made guard. A paused etcd counts as scaled to zero. */
-function getGuardState(isScaledToZero: boolean, guard: EtcdGuard, takeover: Takeover): ReconcileResult {
+function getGuardState(isScaledToZero: boolean, stored: ValidGuard, takeover: Takeover): ReconcileResult {
   if (isScaledToZero) return { reason: 'ScaledToZeroOrPaused' };
-  const hasNoLeader = reportsNoLeader(guard);
-  if (!guard.hasSeenQuorum) return { reason: hasNoLeader ? 'NotReached' : 'Pending' };
+  const hasNoLeader = reportsNoLeader(stored.guard);
+  if (!isInForce(stored)) return { reason: hasNoLeader ? 'NotReached' : 'Pending' };
   if (takeover.kind === 'blocked') return { reason: 'NotReplaced', why: takeover.problem, hasNoLeader };
   return { reason: 'AutoProtected', hasNoLeader };
+}
+
+/** True if the guard checks the deletions of its pods. */
+function isInForce({ object, guard }: ValidGuard): boolean {
+  return guard.hasSeenQuorum || getEtcdAccess(object) === 'metrics';
 }
 
 /** Returns the state of an etcd whose guard could not be created. Throws on a conflict with another writer. */

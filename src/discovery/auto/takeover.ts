@@ -1,4 +1,5 @@
 import { hasDeletionProtection, listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
+import { getLastKnownVoters } from '../../kubernetes/guards/guard-resource.ts';
 import { reportsNoLeader } from './guard-changes.ts';
 import { isSelected, selectsPod, type StoredGuard } from './namespace-state.ts';
 import { getPodsOrTemplate, type FoundEtcd } from './found-etcd.ts';
@@ -59,7 +60,7 @@ function recordProtectedClaims(userGuards: readonly StoredGuard[], autoGuard: St
  * its pods or of etcd's voters, whichever is larger.
  */
 function countWantedPods({ kind, replicas }: FoundEtcd, { guard }: StoredGuard): number {
-  return kind === 'Service' ? Math.max(replicas, guard?.status.voters ?? 0) : replicas;
+  return kind === 'Service' ? Math.max(replicas, getLastKnownVoters(guard?.status ?? {}) ?? 0) : replicas;
 }
 
 /** True if the guard's status is for its current spec, and names a leader. */

@@ -2,6 +2,7 @@ import type { ApiError, KubernetesApi, KubernetesObject, ListOptions, Resource }
 import { Informer } from '../../kubernetes/api/informer.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
 import { listRecordedClaims } from '../../kubernetes/guards/deletion-protection.ts';
+import { getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
 import { guardsIn, parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { POD_NAME_LABEL } from '../../pods/labels.ts';
 import { ServiceWatch } from './service-watch.ts';
@@ -58,6 +59,7 @@ export function watchTriggers(
         expectedVoters,
         leader === undefined,
         quorumSeenTime,
+        getEtcdAccess(guard),
         counts,
         listRecordedClaims(guard),
       ];

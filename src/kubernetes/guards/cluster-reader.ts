@@ -1,8 +1,8 @@
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { GuardSourceError } from '../../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
-import type { EtcdAccess, Guard, Policy } from '../../decision/situation.ts';
-import type { ConnectionSettings, EtcdCluster } from '../../etcd/types.ts';
+import { NO_CLUSTER_ID, type EtcdAccess, type Guard, type PodFacts, type Policy } from '../../decision/situation.ts';
+import type { AskByMetrics, ConnectionSettings, EtcdCluster } from '../../etcd/types.ts';
 import { matchesLabels, formatSelector } from './label-selector.ts';
 import { isJobPod } from '../members/pod-facts.ts';
 import { policy } from './schema.ts';
@@ -17,7 +17,9 @@ import {
   API_TIMEOUT_MS,
 } from '../api/api.ts';
 import { hasCredentials, hideHostNetworkIps, isAutoMade } from './auto-made.ts';
-import { getEtcdAccess, NO_ACCESS_MESSAGE } from './etcd-access.ts';
+import { getAccessWithoutMetrics, getEtcdAccess, NO_ACCESS_MESSAGE } from './etcd-access.ts';
+import { getMetricsHints, getRemainingSilenceMs } from './metrics-hints.ts';
+import { findMetricsAddress } from '../members/metrics-listener.ts';
 import { ClaimCache } from '../members/claims.ts';
 import { Connections } from '../connections/connections.ts';
 import { readDataAtRisk, type DataRisk } from '../members/data-loss.ts';
@@ -51,6 +53,8 @@ import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 export interface ClusterReaderContext {
   readonly api: Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
   readonly connect: (settings: ConnectionSettings) => EtcdCluster;
+  /** If absent, no member's metrics answer. */
+  readonly askByMetrics?: AskByMetrics;
   /** Reads the node's certificate files. Absent if this process has no access to them. */
   readonly readNodeFiles?: ReadNodeFiles | undefined;
   /**
@@ -70,6 +74,9 @@ export interface ClusterSnapshot extends LedgerSnapshot {
   /** True if the pods were read by name instead of listed, so that some might be missing. */
   readonly mayLackPods: boolean;
   readonly access: EtcdAccess;
+  /** The highest recent number of pods. Only the replica that writes the status knows it. */
+  readonly recentPodCount?: number;
+  /** The etcd client, even if `access` is `metrics`. */
   readonly connection: Awaited<ReturnType<Connections['connectTo']>>;
   /**
    * The `PodFacts.dataAtRisk` values by pod name: data on a persistent volume that would still be lost with its pod.
@@ -146,10 +153,9 @@ export class ClusterReader {
   ): Promise<ClusterSnapshot | ApiError> {
     const { namespace, spec } = loadedGuard.guard;
     const claims = new ClaimCache(this.api, namespace, spec.selector);
-    const access = getEtcdAccess(loadedGuard.object);
     const [fetchedPods, connection] = await Promise.all([
       orApiError(this.#readPods(loadedGuard.guard, names, remainingMs())),
-      access === 'none'
+      getAccessWithoutMetrics(loadedGuard.object) === 'none'
         ? { failure: NO_ACCESS_MESSAGE, isTransient: false }
         : this.#connections.connectTo(loadedGuard.guard, remainingMs()),
       target !== null && claims.prefetchSiblings(target, getMemberPort(spec, target), names, remainingMs()),
@@ -169,7 +175,7 @@ export class ClusterReader {
       livePods,
       dataAtRiskByPod,
       api: claims,
-      access,
+      access: getEtcdAccess(loadedGuard.object, livePods),
       connection,
       mayLackPods: names !== null,
     };
@@ -177,15 +183,14 @@ export class ClusterReader {
 
   /** Builds the cluster that a review works with. Without a target, `reserve` rejects. */
   buildCluster(snapshot: ClusterSnapshot, target: ReservationTarget = NO_TARGET): GuardedCluster {
-    const { guard, livePods, connection, readAtMs } = snapshot;
-    const lacksSecrets =
-      isAutoMade(snapshot.object.metadata) && !hasCredentials(guard) && !this.#context.readsAllSecrets;
-    const decisionGuard: Guard = {
-      ...toDecisionGuard(guard, snapshot.access),
-      ...(lacksSecrets && { lacksSecrets }),
-      ...(wasJustHealthy(guard.status, readAtMs) && { wasJustHealthy: true }),
-      ...(guard.status.conditions?.some(({ type }) => type === 'ReplacementFinished') && { isReplacing: true }),
-    };
+    const { guard, livePods, readAtMs } = snapshot;
+    // The rules for claims need etcd's cluster id and its exact member list, so they never use the metrics.
+    const access = target.claim === undefined ? snapshot.access : getAccessWithoutMetrics(snapshot.object);
+    const decisionGuard = this.#buildGuard(snapshot, access);
+    const connection: ClusterSnapshot['connection'] =
+      access === 'metrics'
+        ? { etcd: this.#context.askByMetrics?.(getMetricsHints(snapshot)) ?? NO_CONNECTION }
+        : snapshot.connection;
     const podsWithUsableIps = withoutReusedIps(
       hideHostNetworkIps(snapshot.object, livePods),
       decisionGuard.membersRunOnNodes,
@@ -193,11 +198,12 @@ export class ClusterReader {
     const records = parseVolumeRecords(snapshot.object);
     const pods = podsWithUsableIps.map((pod) => {
       const dataRecord = findPodRecord(records, pod, getMemberPort(guard.spec, pod));
-      return {
+      const facts = {
         ...getPodFacts(pod, guard.spec),
         ...snapshot.dataAtRiskByPod.get(pod.name),
         ...(dataRecord !== null && { dataRecord }),
       };
+      return access === 'metrics' ? toFactsForMetrics(facts, pod) : facts;
     });
     return {
       guard: decisionGuard,
@@ -228,13 +234,34 @@ export class ClusterReader {
       reservations: toReservations(getActiveEntries(guard.ledger, snapshot.pods, readAtMs), target.uid, readAtMs),
       reserve: (entry) => (target === NO_TARGET ? rejectWrite() : this.#ledger.reserve(snapshot, target, entry)),
       confirmReservation: () => this.#ledger.confirm(snapshot, target.uid),
-      ...(!guard.hasSeenQuorum && { recordQuorum: () => this.#ledger.recordQuorum(snapshot) }),
+      ...(decisionGuard.neverSawQuorum && { recordQuorum: () => this.#ledger.recordQuorum(snapshot) }),
       endReservations: (_answers, view) => {
         this.#context.onView(decisionGuard, view);
         // Report that no reservation has ended. In Kubernetes, a reservation ends when it expires or its pod is
         // deleted, never because of etcd's answers.
         return false;
       },
+    };
+  }
+
+  /** Returns the guard as it would be if it asked etcd in another way. */
+  withAccess(resolved: ResolvedGuard, changes: Pick<ClusterSnapshot, 'access' | 'recentPodCount'>): ResolvedGuard {
+    if (resolved.snapshot === null || (changes.access !== 'metrics' && changes.access === resolved.snapshot.access))
+      return resolved;
+    const snapshot = { ...resolved.snapshot, ...changes };
+    return { ...resolved, snapshot, cluster: this.buildCluster(snapshot) };
+  }
+
+  #buildGuard({ object, guard, readAtMs }: ClusterSnapshot, access: EtcdAccess): Guard {
+    const lacksSecrets = isAutoMade(object.metadata) && !hasCredentials(guard) && !this.#context.readsAllSecrets;
+    const allowsAfterSilence = access === 'metrics' && guard.spec.policy.unknown === 'AllowUntilSeen';
+    const remainingSilenceMs = allowsAfterSilence ? getRemainingSilenceMs(guard, readAtMs) : null;
+    return {
+      ...toDecisionGuard(guard, access),
+      ...(lacksSecrets && { lacksSecrets }),
+      ...(remainingSilenceMs !== null && { remainingSilenceMs }),
+      ...(wasJustHealthy(guard.status, readAtMs) && { wasJustHealthy: true }),
+      ...(guard.status.conditions?.some(({ type }) => type === 'ReplacementFinished') && { isReplacing: true }),
     };
   }
 
@@ -251,6 +278,16 @@ export class ClusterReader {
         : await Promise.all([...names].map((name) => this.api.get(pods, name, timeoutMs)));
     return objects.flatMap((object) => (object === null ? [] : (toLivePod(object) ?? [])));
   }
+}
+
+/** Metrics have no cluster id, so only the raft index of a record can be compared with them. */
+function toFactsForMetrics(facts: PodFacts, pod: LivePod): PodFacts {
+  const { dataRecord } = facts;
+  return {
+    ...facts,
+    address: findMetricsAddress(pod),
+    ...(dataRecord && { dataRecord: { ...dataRecord, clusterId: NO_CLUSTER_ID } }),
+  };
 }
 
 /** Adds the target to the pods if they lack it, which happens if the target was deleted or its labels changed. */
@@ -321,7 +358,7 @@ function toDecisionGuard({ namespace, name, spec, status, hasSeenQuorum }: EtcdG
     policy: spec.policy,
     ...(access !== 'client' && { access }),
     ...(spec.suspend === true && { suspended: true }),
-    ...(!hasSeenQuorum && { neverSawQuorum: true }),
+    ...(!hasSeenQuorum && access !== 'metrics' && { neverSawQuorum: true }),
     ...(voters !== undefined && { voters }),
     ...((status.expectedVoters ?? status.voters) === 1 && { hadOneVoter: true }),
     ...(runOn === 'Nodes' && { membersRunOnNodes: true }),

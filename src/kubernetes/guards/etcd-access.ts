@@ -1,15 +1,52 @@
 import type { EtcdAccess } from '../../decision/situation.ts';
+import { hasController } from '../../pods/pod.ts';
 import { parseJson, toRecord } from '../../text/json.ts';
-import type { KubernetesObject } from '../api/api.ts';
+import type { ObjectMeta } from '../api/api.ts';
+import type { LivePod } from '../members/live-pod.ts';
+import { findMetricsPort } from '../members/metrics-listener.ts';
 import { DISCOVERED_ANNOTATION, isAutoMade } from './auto-made.ts';
-import { parseGuard } from './guard-resource.ts';
+import { parseGuard, parseGuardStatus, type Condition, type GuardStatus } from './guard-resource.ts';
 
 /** Why a guard with the access `none` asks no member. It says nothing about the PVCs, of which none may be recorded. */
-export const NO_ACCESS_MESSAGE = 'etcd-guard has no credentials for this etcd, and does not connect to it';
+export const NO_ACCESS_MESSAGE = "etcd-guard has no credentials for this etcd, and can't check it by its metrics";
 
-/** Returns how the guard asks etcd. */
-export function getEtcdAccess(object: KubernetesObject): EtcdAccess {
+/**
+ * A status has this condition exactly while the guard asks etcd by its metrics. The replica that holds the Lease decides
+ * that (status/access-choice.ts), so that all replicas and commands ask in the same way.
+ */
+export const METRICS_CONDITION = 'MetricsReachable';
+
+interface GuardObject {
+  readonly metadata: Pick<ObjectMeta, 'labels' | 'annotations'>;
+  readonly status?: unknown;
+}
+
+/** Returns how the guard asks etcd. A pod that has lost its metrics listener has an effect only if `pods` are given. */
+export function getEtcdAccess(object: GuardObject, pods: readonly LivePod[] = []): EtcdAccess {
+  const { conditions } = toRecord(object.status);
+  const isChosen = Array.isArray(conditions) && conditions.some((one) => toRecord(one)['type'] === METRICS_CONDITION);
+  return isChosen && haveMetricsListeners(object, pods) ? 'metrics' : getAccessWithoutMetrics(object);
+}
+
+/** Returns how the guard asks etcd where metrics can't be used: before they answer, and for PVCs and repairs. */
+export function getAccessWithoutMetrics(object: GuardObject): Exclude<EtcdAccess, 'metrics'> {
   return isMarkedDataOnly(object) ? 'none' : 'client';
+}
+
+export function findMetricsCondition({ conditions = [] }: GuardStatus): Condition | undefined {
+  return conditions.find(({ type }) => type === METRICS_CONDITION);
+}
+
+/**
+ * True if each pod shows a metrics listener. Otherwise a rollout that removes the listeners would stop after its first
+ * pod. A bare pod that has never run a member needs none, because it may be a client that has etcd's labels.
+ */
+export function haveMetricsListeners(object: GuardObject, pods: readonly LivePod[]): boolean {
+  const hasRunMember = ({ name }: LivePod) =>
+    parseGuardStatus(object).members?.some(({ pod, id }) => pod === name && id !== undefined);
+  // A pod that is known only from a request has no spec to read.
+  const read = pods.filter((pod) => pod.object !== undefined);
+  return read.every((pod) => findMetricsPort(pod) !== null || !(hasController(pod) || hasRunMember(pod)));
 }
 
 /**
@@ -18,7 +55,7 @@ export function getEtcdAccess(object: KubernetesObject): EtcdAccess {
  * The mark is void once the guard has connection settings. It is also void once a quorum was seen, because a guard
  * that enforces without connecting would deny every deletion.
  */
-function isMarkedDataOnly(object: KubernetesObject): boolean {
+function isMarkedDataOnly(object: GuardObject): boolean {
   const { dataOnly } = toRecord(parseJson(object.metadata.annotations?.[DISCOVERED_ANNOTATION] ?? ''));
   if (dataOnly !== true || !isAutoMade(object.metadata)) return false;
   const { guard } = parseGuard(object);

@@ -175,7 +175,7 @@ export const statusSchema = z.object({
   reason: conditionReason.optional(),
   leader: z.string().optional(),
   voters: count.optional(),
-  // Set only if it is greater than `voters`.
+  // Set only if it is greater than `voters`, or stands in for it (see `getLastKnownVoters`).
   expectedVoters: count.optional(),
   healthyVoters: count.optional(),
   // For example `3/3`.

@@ -170,6 +170,11 @@ export function parseGuardStatus(content: unknown): EtcdGuard['status'] {
   return parseValidFields(statusSchema, toRecord(content)['status']);
 }
 
+/** Returns the stored number of voters. A guard that has asked etcd only by its metrics stores it as `expectedVoters`. */
+export function getLastKnownVoters({ voters, expectedVoters }: GuardStatus): number | undefined {
+  return voters ?? expectedVoters;
+}
+
 /** Returns `status` unparsed, so that a write preserves what other versions have stored there. */
 export function getRawStatus(object: KubernetesObject): Json {
   return toRecord(object['status']);

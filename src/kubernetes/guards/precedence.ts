@@ -1,5 +1,6 @@
 import type { ObjectMeta } from '../api/api.ts';
 import { isAutoMade } from './auto-made.ts';
+import { getEtcdAccess } from './etcd-access.ts';
 import { parseGuard, type EtcdGuard } from './guard-resource.ts';
 
 /** Any value whose `object` is an EtcdGuard. */
@@ -35,8 +36,13 @@ export function mayBeSuperseded({ object, guard }: HasGuardObject & { readonly g
   return isAutoMade(object.metadata) || guard?.hasSeenQuorum !== true;
 }
 
-/** True if the guard has seen a quorum or a user has suspended it. Either shows that it is not merely misconfigured. */
+/**
+ * True if the guard has seen a quorum, with the etcd client or by the metrics that it uses now, or if a user has
+ * suspended it. Each shows that it is not merely misconfigured.
+ */
 export function hasSeenQuorumOrIsSuspended({ object }: HasGuardObject): boolean {
   const { guard } = parseGuard(object);
-  return guard !== undefined && (guard.hasSeenQuorum || guard.spec.suspend === true);
+  return (
+    guard !== undefined && (guard.hasSeenQuorum || guard.spec.suspend === true || getEtcdAccess(object) === 'metrics')
+  );
 }

@@ -20,11 +20,13 @@ export function getFormerVoters(
 ): Pick<GuardedCluster, 'formerVoters'> {
   const { voters = 0, expectedVoters: count = voters } = status;
   if (spec.members.voters !== undefined || count === 0) return {};
-  const readReplicas = (timeoutMs: number) =>
-    readOwnerReplicas(pods, (name) =>
-      api.get(statefulSetsIn(namespace), name, Math.min(STATEFUL_SET_TIMEOUT_MS, timeoutMs)),
-    ).catch(() => null);
-  return { formerVoters: { count, readReplicas } };
+  return { formerVoters: { count, readReplicas: (timeoutMs) => readReplicas(namespace, pods, api, timeoutMs) } };
+}
+
+/** Like `readOwnerReplicas`, but returns null if a read fails. */
+export function readReplicas(namespace: string, pods: readonly LivePod[], api: ApiGetter, timeoutMs: number) {
+  const read = (name: string) => api.get(statefulSetsIn(namespace), name, Math.min(STATEFUL_SET_TIMEOUT_MS, timeoutMs));
+  return readOwnerReplicas(pods, read).catch(() => null);
 }
 
 /**

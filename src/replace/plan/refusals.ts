@@ -117,10 +117,7 @@ function describeRefusal(refusal: Refusal, target: Target): readonly [cause: str
     case 'no-guard':
       return [`no EtcdGuard selects ${pod}, and this command takes etcd's port and credentials from one`, init];
     case 'data-only':
-      return [
-        `the EtcdGuard of ${pod} keeps only the data, and lacks the credentials for etcd that this command needs`,
-        init,
-      ];
+      return [`the EtcdGuard of ${pod} lacks the credentials for etcd that this command needs`, init];
     case 'bad-guard':
       return [refusal.detail, `correct that first. For details, run:\n  ${formatCommand('status')}`];
     case 'restore-unfinished':

@@ -1,6 +1,6 @@
 /* Reads Kubernetes and asks etcd. Nothing here changes either. */
 import { buildClusterView } from '../../decision/cluster-view.ts';
-import { getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
+import { getAccessWithoutMetrics } from '../../kubernetes/guards/etcd-access.ts';
 import { formatSelector } from '../../kubernetes/guards/label-selector.ts';
 import { getActiveEntries, toReservations } from '../../kubernetes/guards/resource-ledger.ts';
 import { findSelectingGuards } from '../../kubernetes/guards/selecting-guards.ts';
@@ -76,7 +76,7 @@ export class Observer {
     const [{ object, guard, problem } = refuse({ kind: 'no-guard' }), second] = guards;
     if (second !== undefined) refuse({ kind: 'bad-guard', detail: `more than one EtcdGuard selects ${this.#podName}` });
     if (guard === null) refuse({ kind: 'bad-guard', detail: problem });
-    if (getEtcdAccess(object) === 'none') refuse({ kind: 'data-only' });
+    if (getAccessWithoutMetrics(object) === 'none') refuse({ kind: 'data-only' });
     return { guard, volumeRecords: parseVolumeRecords(object) };
   }
 

@@ -102,9 +102,9 @@ export function traceEtcdRequests(observer: EtcdRequestObserver, tracing: Tracin
   return {
     observeEtcdRequest(method, outcome, seconds, address) {
       observer.observeEtcdRequest(method, outcome, seconds, address);
+      const isHttp = method === 'Metrics' || method === 'Health';
       const attributes = {
-        'rpc.system': 'grpc',
-        'rpc.method': method,
+        ...(isHttp ? { 'http.request.method': 'GET' } : { 'rpc.system': 'grpc', 'rpc.method': method }),
         'server.address': address,
         'etcd.outcome': outcome,
       };

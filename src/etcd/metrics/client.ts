@@ -1,0 +1,56 @@
+import type { Clock } from '../../concurrency/clock.ts';
+import { buildErrorFailure, type Failure, type Outcome } from '../failure.ts';
+import { MemberConnections, type IdlePool } from '../member-connections.ts';
+import { shareRounds, type Round } from '../rounds.ts';
+import type { EtcdRequestObserver } from '../types.ts';
+import type { MetricsClient } from './cluster.ts';
+import { HttpConnection, type PageRequest } from './http-connection.ts';
+import { MetricsParser, type MemberMetrics } from './page.ts';
+
+const NO_ADDRESS: Failure = { kind: 'unreachable', cause: { kind: 'NoAddress' }, connection: 'not-tried' };
+const NOTHING_BEHIND_PROXY: Failure = {
+  kind: 'unreachable',
+  cause: { kind: 'NothingBehindProxy' },
+  connection: 'lost',
+};
+/** How a sidecar proxy answers while its member is not running. */
+const PROXY_STATUSES: ReadonlySet<number> = new Set([502, 503, 504]);
+
+/** Has the member serve a linearizable read. A NOSPACE alarm blocks writes, but not the quorum. */
+const HEALTH: PageRequest<null> = {
+  method: 'Health',
+  path: '/health?exclude=NOSPACE',
+  finish: (status) =>
+    status === 200
+      ? { ok: true, value: null }
+      : { ok: false, failure: buildErrorFailure({ kind: 'HealthCheckFailed' }) },
+};
+
+/** Creates the client for etcd's monitoring endpoints. It has no credentials, so all clusters can share it. */
+export function createMetricsClient(observer: EtcdRequestObserver, clock: Clock, pool: IdlePool): MetricsClient {
+  const connections = new MemberConnections(clock, pool, {
+    getKey: ({ address }) => address,
+    open: ({ address }) => new HttpConnection(address, clock, observer),
+  });
+  return {
+    read: shareRounds(connections, clock, readMetrics),
+    readIfHealthy: shareRounds(connections, clock, async (connection, round) => {
+      const health = await connection?.request(HEALTH, round);
+      return health?.ok === false ? health : readMetrics(connection, round);
+    }),
+  };
+}
+
+async function readMetrics(connection: HttpConnection | null, round: Round): Promise<Outcome<MemberMetrics>> {
+  if (connection === null) return { ok: false, failure: NO_ADDRESS };
+  const parser = new MetricsParser();
+  const finish = (status: number): Outcome<MemberMetrics> => {
+    if (PROXY_STATUSES.has(status)) return { ok: false, failure: NOTHING_BEHIND_PROXY };
+    const value = status === 200 ? parser.end() : null;
+    return value === null ? { ok: false, failure: buildErrorFailure({ kind: 'NotEtcdMetrics' }) } : { ok: true, value };
+  };
+  return connection.request(
+    { method: 'Metrics', path: '/metrics', onText: (text) => parser.write(text), finish },
+    round,
+  );
+}

@@ -1,0 +1,133 @@
+import type { MemberId } from '../../decision/member-id.ts';
+import { NO_CLUSTER_ID, type Answer, type ProofAnswer, type StatusAnswer } from '../../decision/situation.ts';
+import { toCause, type Failure, type Outcome } from '../failure.ts';
+import { EtcdRequestError, type EtcdCluster, type MemberEndpoint, type MetricsHints, type RunRound } from '../types.ts';
+import {
+  estimateList,
+  findExactList,
+  getNamedLeader,
+  listDoubtfulPods,
+  needsSize,
+  withHealth,
+  type PodMetrics,
+} from './members.ts';
+import type { MemberMetrics } from './page.ts';
+
+/** The port to etcd's monitoring endpoints. Its rounds are shared as those of an EtcdCluster are. */
+export interface MetricsClient {
+  /** Reads /metrics. */
+  readonly read: RunRound<Outcome<MemberMetrics>>;
+  /** Reads /health, and then /metrics if the member is healthy. */
+  readonly readIfHealthy: RunRound<Outcome<MemberMetrics>>;
+}
+
+type Readings = ReadonlyMap<string, Outcome<MemberMetrics>>;
+
+/** Returns an EtcdCluster that needs no credentials, and can't move leadership. It serves one review or reconcile. */
+export function askByMetrics(client: MetricsClient, hints: MetricsHints): EtcdCluster {
+  /** The members that claimed to lead in the last round. */
+  let leaders: readonly MemberEndpoint[] = [];
+  return {
+    async ask(endpoints, timeoutMs, options) {
+      const readings = await client.read(endpoints, timeoutMs, options);
+      const reported = listMetrics(readings);
+      const size = reported.some((member) => needsSize(member, reported)) ? await hints.readSize(timeoutMs) : 0;
+      const doubtful = selectEndpoints(endpoints, listDoubtfulPods(reported, size));
+      const checks = doubtful.length === 0 ? [] : await client.readIfHealthy(doubtful, timeoutMs, options);
+      const all = withHealth(reported, new Map(Array.from(checks, ([pod, { ok }]) => [pod, ok])));
+      const leaderPods = all.flatMap(({ isLeader, pod }) => (isLeader ? pod : []));
+      leaders = selectEndpoints(endpoints, leaderPods);
+      const failures = [...readings].flatMap(([pod, one]) => (one.ok ? [] : { pod, failure: one.failure }));
+      const round = { all, size, silentPods: failures.map(({ pod }) => pod), lastPods: hints.lastPods };
+      return new Map<string, Answer>([
+        ...all.map((member) => [member.pod, toStatusAnswer(member, round)] as const),
+        ...failures.map(({ pod, failure }) => [pod, toFailedAnswer(failure, timeoutMs)] as const),
+      ]);
+    },
+
+    async prove(endpoints, timeoutMs, options) {
+      // A follower does not name its leader. So the leader has to serve the read too, which it can't if it is cut off.
+      const others = leaders.filter((leader) => !endpoints.some(({ pod }) => pod === leader.pod));
+      const readings = await client.readIfHealthy([...endpoints, ...others], timeoutMs, options);
+      const all = listMetrics(readings);
+      const toProof = (pod: string, one: Outcome<MemberMetrics>): ProofAnswer =>
+        one.ok
+          ? { served: true, statusAfterRead: toIdentity({ ...one.value, pod }, all), cause: null }
+          : { served: false, statusAfterRead: null, cause: toCause(one.failure, timeoutMs) };
+      return new Map(Array.from(readings, ([pod, one]) => [pod, toProof(pod, one)]));
+    },
+
+    moveLeader: () => Promise.reject(new EtcdRequestError('error', "etcd-guard can't log in to this etcd")),
+    close: () => undefined,
+  };
+}
+
+function listMetrics(readings: Readings): readonly PodMetrics[] {
+  return [...readings].flatMap(([pod, one]) => (one.ok ? { ...one.value, pod } : []));
+}
+
+function selectEndpoints(endpoints: readonly MemberEndpoint[], pods: readonly string[]): readonly MemberEndpoint[] {
+  return endpoints.filter(({ pod }) => pods.includes(pod));
+}
+
+function toIdentity(member: PodMetrics, all: readonly PodMetrics[]) {
+  const { id, raftIndex } = member;
+  return { id, clusterId: NO_CLUSTER_ID, leader: getNamedLeader(member, all), raftIndex };
+}
+
+/** What one round has shown of the cluster. */
+interface MetricsRound extends Pick<MetricsHints, 'lastPods'> {
+  readonly all: readonly PodMetrics[];
+  readonly silentPods: readonly string[];
+  readonly size: number;
+}
+
+function toStatusAnswer(member: PodMetrics, round: MetricsRound): StatusAnswer {
+  const { all, size, lastPods } = round;
+  const exactList = findExactList(member, all);
+  const ids = exactList ?? estimateList(member, all, { size, wasListed: (id) => lastPods.has(id) });
+  const findMetrics = (id: MemberId) => all.find((other) => other.id === id);
+  const getName = (id: MemberId) => findMetrics(id)?.pod ?? nameSilentMember(id, ids ?? [], round);
+  const toListed = (id: MemberId) => {
+    // A silent member counts as a voter.
+    const learner = findMetrics(id)?.isLearner ?? false;
+    return { id, name: getName(id), learner, clientAddresses: [], hosts: [] };
+  };
+  const silentPeers = member.connectedPeers.filter((id) => findMetrics(id) === undefined);
+  return {
+    kind: 'status',
+    ...toIdentity(member, all),
+    memberList: ids?.map(toListed) ?? null,
+    term: null,
+    appliedIndex: member.appliedIndex,
+    corrupt: [],
+    noSpace: [],
+    fromMetrics: {
+      isListEstimated: exactList === null,
+      silentPeers: silentPeers.map((id) => ({ id, name: getName(id) })),
+    },
+  };
+}
+
+/**
+ * Metrics have no names, so a member is named after its pod. That is the pod in which it last answered, or else the only
+ * silent pod that is left for it. Returns an empty string if there is neither.
+ */
+function nameSilentMember(
+  id: MemberId,
+  list: readonly MemberId[],
+  { all, silentPods, lastPods }: MetricsRound,
+): string {
+  const lastPod = lastPods.get(id);
+  if (lastPod !== undefined) return lastPod;
+  const silent = list.filter((listed) => !all.some((member) => member.id === listed));
+  const unnamed = silent.filter((listed) => !lastPods.has(listed));
+  const [pod = '', otherPod] = silentPods.filter((name) => !silent.some((listed) => lastPods.get(listed) === name));
+  return unnamed.length === 1 && unnamed[0] === id && otherPod === undefined ? pod : '';
+}
+
+function toFailedAnswer(failure: Failure, timeoutMs: number): Answer {
+  const cause = toCause(failure, timeoutMs);
+  if (failure.kind === 'error') return { kind: 'error', cause };
+  return { kind: 'silent', cause, ...(failure.kind === 'timeout' && { timedOut: true }) };
+}

@@ -1,0 +1,91 @@
+// Derives the leader and the member list from the metrics of all members (docs/dev/decision.md#asking-by-metrics).
+
+import { UNNAMED_LEADER, type MemberId } from '../../decision/member-id.ts';
+import type { MemberMetrics } from './page.ts';
+
+/** The metrics of the member in one pod. */
+export interface PodMetrics extends MemberMetrics {
+  readonly pod: string;
+}
+
+/** Returns the only member that claims to lead and knows this member. The leader of another cluster does not know it. */
+function findLeader(member: PodMetrics, all: readonly PodMetrics[]): PodMetrics | null {
+  if (member.isLeader) return member;
+  const [leader = null, rival] = all.filter(
+    ({ isLeader, members, connectedPeers, disconnectedPeers }) =>
+      isLeader && (members ?? [...connectedPeers, ...disconnectedPeers]).includes(member.id),
+  );
+  return rival === undefined ? leader : null;
+}
+
+/** Returns the leader that the member would name in a Status call, or null if it has none. */
+export function getNamedLeader(member: PodMetrics, all: readonly PodMetrics[]): MemberId | null {
+  return member.hasLeader ? (findLeader(member, all)?.id ?? UNNAMED_LEADER) : null;
+}
+
+/** Returns the member's own list, or during an upgrade to etcd 3.6 that of a peer. Returns null if there is neither. */
+export function findExactList(member: PodMetrics, all: readonly PodMetrics[]): readonly MemberId[] | null {
+  const peers = [findLeader(member, all), ...all.filter(({ hasLeader }) => hasLeader)];
+  return member.members ?? peers.find((peer) => peer?.members?.includes(member.id))?.members ?? null;
+}
+
+/** True if the member leads, and its list depends on how many members the cluster should have. */
+export function needsSize(member: PodMetrics, all: readonly PodMetrics[]): boolean {
+  return member.isLeader && member.disconnectedPeers.length > 0 && findExactList(member, all) === null;
+}
+
+/**
+ * Returns the pods whose members have to pass a health check before the list is estimated. A leader that is connected to
+ * no majority is either cut off, or its other peers were removed, or it wrongly counts working peers as disconnected.
+ */
+export function listDoubtfulPods(all: readonly PodMetrics[], size: number): readonly string[] {
+  const leaders = all.filter((one) => needsSize(one, all) && countRoom(one, all, size) > one.connectedPeers.length);
+  const peers = all.filter(({ id }) => leaders.some(({ disconnectedPeers }) => disconnectedPeers.includes(id)));
+  return [...leaders, ...peers.filter(({ hasLeader }) => hasLeader)].map(({ pod }) => pod);
+}
+
+/** Corrects the metrics by the health checks, whose results are by pod name. */
+export function withHealth(all: readonly PodMetrics[], isHealthy: ReadonlyMap<string, boolean>): readonly PodMetrics[] {
+  const working = new Set(all.filter(({ pod }) => isHealthy.get(pod) === true).map(({ id }) => id));
+  return all.map((member) => {
+    // A follower of this former leader must not count as a member that knows of no leader.
+    if (isHealthy.get(member.pod) === false) return { ...member, isLeader: false, hasLeader: member.isLeader };
+    if (!member.isLeader) return member;
+    const { connectedPeers, disconnectedPeers } = member;
+    return {
+      ...member,
+      connectedPeers: [...connectedPeers, ...disconnectedPeers.filter((id) => working.has(id))],
+      disconnectedPeers: disconnectedPeers.filter((id) => !working.has(id)),
+    };
+  });
+}
+
+/**
+ * Estimates the member list from the leader's peers. Returns null without a leader.
+ *
+ * Before etcd 3.6, a dead peer looks like a removed one. So the disconnected peers count only as far as the cluster's
+ * `size` leaves room, and are fewer than the connected members, or there would be no leader. Peers that answer come
+ * first, then those that were recently listed.
+ */
+export function estimateList(
+  member: PodMetrics,
+  all: readonly PodMetrics[],
+  { size, wasListed }: { readonly size: number; readonly wasListed: (id: MemberId) => boolean },
+): readonly MemberId[] | null {
+  const leader = findLeader(member, all);
+  if (leader === null) return null;
+  const getRank = (id: MemberId) => (all.some((other) => other.id === id) ? 2 : Number(wasListed(id)));
+  const disconnected = leader.disconnectedPeers.toSorted((a, b) => getRank(b) - getRank(a));
+  const count = Math.min(countRoom(leader, all, size), leader.connectedPeers.length);
+  return [leader.id, ...leader.connectedPeers, ...disconnected.slice(0, count)];
+}
+
+/** Returns for how many of the leader's disconnected peers the cluster has room. One that answers always has room. */
+function countRoom(
+  { connectedPeers, disconnectedPeers }: PodMetrics,
+  all: readonly PodMetrics[],
+  size: number,
+): number {
+  const answering = disconnectedPeers.filter((id) => all.some((other) => other.id === id));
+  return Math.min(disconnectedPeers.length, Math.max(answering.length, size - 1 - connectedPeers.length));
+}

@@ -1,0 +1,113 @@
+import { isMemberId, parseMemberId, type MemberId } from '../../decision/member-id.ts';
+
+/** What a member says about itself at /metrics. It names neither its leader, nor its term, nor its cluster. */
+export interface MemberMetrics {
+  readonly id: MemberId;
+  readonly isLeader: boolean;
+  readonly hasLeader: boolean;
+  /** Before etcd 3.6, it can be false for a learner. */
+  readonly isLearner: boolean;
+  readonly raftIndex: bigint;
+  readonly appliedIndex: bigint;
+  /** The member list. Null before etcd 3.6. */
+  readonly members: readonly MemberId[] | null;
+  readonly connectedPeers: readonly MemberId[];
+  /** The other peers that it has tried to reach since it started. Some may have been removed from the cluster since. */
+  readonly disconnectedPeers: readonly MemberId[];
+}
+
+const SERVER_METRICS =
+  'server_(?:id|is_leader|has_leader|is_learner|proposals_committed_total|proposals_applied_total)';
+const NETWORK_METRICS = 'network_(?:known_peers|active_peers|peer_sent_failures_total)';
+const SAMPLE = new RegExp(
+  String.raw`\netcd_(?<name>${SERVER_METRICS}|${NETWORK_METRICS})(?:\{(?<labels>[^}\n]{0,200})\})? (?<value>[\d.e+]{1,32})(?=\n)`,
+  'g',
+);
+const ID_LABEL = /(?:^|,)(?:server_id|Remote|To)="(?<id>\w+)"/;
+/** Longer than any line that SAMPLE matches. */
+const MAX_LINE_LENGTH = 512;
+/** Three samples for each of 100 peers, and those of the member itself. */
+const MAX_SAMPLES = 320;
+
+interface Sample {
+  readonly name: string;
+  /** The member that the sample is about, if it has a label for one. */
+  readonly id: MemberId | null;
+  readonly value: number;
+}
+
+/**
+ * Parses Prometheus' text format as it arrives. A tenant's pod writes the page, so this keeps only ids and numbers, and
+ * its memory does not grow with the page.
+ */
+export class MetricsParser {
+  readonly #samples: Sample[] = [];
+  /** The incomplete last line with the line break before it, or nothing if that line is too long. */
+  #rest = '\n';
+
+  write(chunk: string): void {
+    const text = this.#rest + chunk;
+    for (const { groups: { name = '', labels = '', value } = {} } of text.matchAll(SAMPLE)) {
+      if (this.#samples.length > MAX_SAMPLES) break;
+      this.#samples.push({ name, id: parseIdLabel(labels), value: Number(value) });
+    }
+    const lineStart = text.lastIndexOf('\n');
+    this.#rest = lineStart >= 0 && text.length - lineStart <= MAX_LINE_LENGTH ? text.slice(lineStart) : '';
+  }
+
+  /** Returns null unless the page is that of one etcd member. */
+  end(): MemberMetrics | null {
+    const [id, otherId] = this.#listIds('server_id', true);
+    const [isLeader, hasLeader] = [this.#findFlag('server_is_leader'), this.#findFlag('server_has_leader')];
+    if (id === undefined || otherId !== undefined || isLeader === null || hasLeader === null) return null;
+    if (this.#samples.length > MAX_SAMPLES) return null;
+    const appliedIndex = this.#findIndex('server_proposals_applied_total');
+    const committedIndex = this.#findIndex('server_proposals_committed_total');
+    return {
+      id,
+      isLeader,
+      hasLeader,
+      isLearner: this.#findFlag('server_is_learner') ?? false,
+      // After a restart, the committed index stays 0 until the next commit.
+      raftIndex: committedIndex > appliedIndex ? committedIndex : appliedIndex,
+      appliedIndex,
+      ...this.#getPeers(id),
+    };
+  }
+
+  #getPeers(ownId: MemberId): Pick<MemberMetrics, 'members' | 'connectedPeers' | 'disconnectedPeers'> {
+    const members = this.#listIds('network_known_peers', true);
+    const connectedPeers = this.#listIds('network_active_peers', true).filter((id) => id !== ownId);
+    const tried = [
+      ...this.#listIds('network_active_peers', false),
+      ...this.#listIds('network_peer_sent_failures_total', true),
+    ];
+    return {
+      members: members.length === 0 ? null : members,
+      connectedPeers,
+      disconnectedPeers: [...new Set(tried)].filter((id) => id !== ownId && !connectedPeers.includes(id)),
+    };
+  }
+
+  /** Returns the members whose sample of this metric is positive, or those whose sample is not. */
+  #listIds(metric: string, isPositive: boolean): readonly MemberId[] {
+    const samples = this.#samples.filter(({ name, value }) => name === metric && value > 0 === isPositive);
+    return [...new Set(samples.flatMap(({ id }) => id ?? []))];
+  }
+
+  #findFlag(metric: string): boolean | null {
+    const sample = this.#samples.find(({ name }) => name === metric);
+    return sample === undefined ? null : sample.value === 1;
+  }
+
+  #findIndex(metric: string): bigint {
+    const { value = 0 } = this.#samples.find(({ name }) => name === metric) ?? {};
+    return Number.isSafeInteger(value) ? BigInt(value) : 0n;
+  }
+}
+
+function parseIdLabel(labels: string): MemberId | null {
+  const id = ID_LABEL.exec(labels)?.groups?.['id'] ?? '';
+  // The id is copied, because a slice of the page would keep that whole text in memory.
+  return isMemberId(id) ? parseMemberId(Buffer.from(id).toString()) : null;
+}

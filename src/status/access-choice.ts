@@ -1,0 +1,133 @@
+import { getProcessActiveMs } from '../concurrency/clock.ts';
+import type { IsBusy } from '../concurrency/yield.ts';
+import { getQuorumSize, hasQuorum } from '../decision/cluster-view.ts';
+import { lacksUser } from '../decision/messages/rejected-credentials.ts';
+import { areMetricsSilent } from '../decision/metrics-silence.ts';
+import { findCause } from '../decision/situation.ts';
+import type { RoundOptions } from '../etcd/types.ts';
+import type { ConditionState } from '../kubernetes/api/metav1.ts';
+import { hasCredentials, isAutoMade } from '../kubernetes/guards/auto-made.ts';
+import type { ClusterReader, ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
+import { haveMetricsListeners } from '../kubernetes/guards/etcd-access.ts';
+import { getLastKnownVoters } from '../kubernetes/guards/guard-resource.ts';
+import { getRemainingSilenceMs } from '../kubernetes/guards/metrics-hints.ts';
+import type { RoundResult } from './cluster-status.ts';
+import { buildMetricsCondition, buildSilentMetricsCondition, getStoredMetricsCondition } from './metrics-condition.ts';
+import { askMembers } from './observation.ts';
+
+/** A guard with the way in which it asks etcd, and etcd's answers. */
+interface AskedGuard {
+  readonly resolved: ResolvedGuard;
+  readonly round: RoundResult;
+}
+
+export interface AccessChoice extends AskedGuard {
+  /** The answers to the etcd client. There are none if the guard has no access. */
+  readonly clientRound: RoundResult;
+  /** The condition MetricsReachable, or null if the guard does not ask etcd by its metrics. */
+  readonly condition: ConditionState | null;
+  /** Set if the guard has stopped using the metrics, although it has no other way to ask etcd. */
+  readonly end?: 'silence' | 'no-listener';
+}
+
+/** How long a pod without a StatefulSet may be missing before its member no longer counts. */
+const RECENT_PODS_MS = 600_000;
+/** If the event loop was busy for half of a member's timeout, the member may have answered in time. */
+const MAX_ACTIVE_MS = 1_000;
+
+/** Decides at each reconcile whether one guard asks etcd by its metrics (docs/dev/decision.md#asking-by-metrics). */
+export class AccessChooser {
+  readonly #reader: ClusterReader;
+  readonly #isBusy: IsBusy;
+  /** When the guard last had each number of pods. */
+  readonly #podCounts = new Map<number, number>();
+  #lastPodCount: number | undefined;
+  #silenceEndsAtMs = Infinity;
+
+  constructor(reader: ClusterReader, isBusy: IsBusy = () => false) {
+    this.#reader = reader;
+    this.#isBusy = isBusy;
+  }
+
+  /** The time until silent metrics are given up. */
+  get nextCheckInMs(): number {
+    return this.#silenceEndsAtMs - this.#reader.nowMs();
+  }
+
+  /** `withoutMetrics` is the guard after a round with the etcd client, or with no answers if it has no credentials. */
+  async choose(withoutMetrics: AskedGuard, options: RoundOptions): Promise<AccessChoice> {
+    const { snapshot, storedStatus } = withoutMetrics.resolved;
+    const stored = getStoredMetricsCondition(storedStatus);
+    const unused = { ...withoutMetrics, clientRound: withoutMetrics.round, condition: null };
+    this.#silenceEndsAtMs = Infinity;
+    // A failed read says nothing about etcd.
+    if (snapshot === null) return { ...unused, condition: stored };
+    if (stored === null ? !mayBegin(snapshot, withoutMetrics.round) : isClientWorking(withoutMetrics.round))
+      return unused;
+    if (!haveMetricsListeners(snapshot.object, snapshot.livePods))
+      return stored === null ? unused : { ...unused, end: 'no-listener' };
+    const recentPodCount = this.#countRecentPods(snapshot);
+    const resolved = this.#reader.withAccess(withoutMetrics.resolved, { access: 'metrics', recentPodCount });
+    const { round, isOwnFault } = await this.#ask(resolved, options);
+    const chosen = { ...unused, resolved, round, condition: buildMetricsCondition(round) };
+    if (stored === null) return isReadyToProtect(chosen) ? chosen : unused;
+    if (!areMetricsSilent(round.answers, resolved.cluster.pods)) return chosen;
+    return isOwnFault ? { ...chosen, condition: stored } : this.#awaitEndOfSilence(chosen, unused, snapshot);
+  }
+
+  /** Keeps the silent metrics in use, until they have been silent for too long. */
+  #awaitEndOfSilence(asked: AccessChoice, unused: AccessChoice, { guard }: ClusterSnapshot): AccessChoice {
+    const nowMs = this.#reader.nowMs();
+    const remainingMs = getRemainingSilenceMs(guard, nowMs);
+    if (remainingMs === 0) return { ...unused, end: 'silence' };
+    this.#silenceEndsAtMs = nowMs + (remainingMs ?? Infinity);
+    return { ...asked, condition: buildSilentMetricsCondition(asked.round, { mayEnd: remainingMs !== null }) };
+  }
+
+  /** `isOwnFault` is true if a request may have failed only because this process is overloaded. */
+  async #ask({ cluster }: ResolvedGuard, options: RoundOptions) {
+    const [wasBusy, activeBeforeMs] = [this.#isBusy(), getProcessActiveMs()];
+    const round = await askMembers(cluster, undefined, options);
+    const isBusy = wasBusy || this.#isBusy() || getProcessActiveMs() - activeBeforeMs >= MAX_ACTIVE_MS;
+    const causes = new Set([...round.answers.values()].map((answer) => findCause(answer)?.kind));
+    return { round, isOwnFault: causes.has('NotSent') || (isBusy && causes.has('Timeout')) };
+  }
+
+  /** Returns the highest recent number of pods. A replica that has just got the Lease starts from the stored voters. */
+  #countRecentPods({ guard, livePods }: ClusterSnapshot): number {
+    const nowMs = this.#reader.nowMs();
+    this.#podCounts.set(this.#lastPodCount ?? getLastKnownVoters(guard.status) ?? 0, nowMs);
+    this.#lastPodCount = livePods.length;
+    for (const [count, atMs] of this.#podCounts) if (nowMs - atMs > RECENT_PODS_MS) this.#podCounts.delete(count);
+    return Math.max(livePods.length, ...this.#podCounts.keys());
+  }
+}
+
+/** Only an auto-made guard without credentials begins to use the metrics, and only if etcd does not let it in. */
+function mayBegin({ object, guard, access }: ClusterSnapshot, { answers }: RoundResult): boolean {
+  const isLockedOut = access === 'none' || [...answers.values()].some(lacksUser);
+  return isLockedOut && isAutoMade(object.metadata) && !hasCredentials(guard);
+}
+
+function isClientWorking({ view, answers }: RoundResult): boolean {
+  return hasQuorum(view) && ![...answers.values()].some(lacksUser);
+}
+
+/**
+ * True if the round shows one cluster with a quorum that has served a read, and every member that works. Separate
+ * clusters, voters that run elsewhere, or a /health that never passes would get every deletion denied.
+ */
+function isReadyToProtect({ resolved, round: { view, answers } }: AskedGuard): boolean {
+  const statuses = [...answers.values()].filter((answer) => answer.kind === 'status');
+  // Members that were started without peers all have the same id.
+  const answeringMembers = view.members.filter(({ id }) => statuses.some((status) => status.id === id));
+  const leader = view.members.find(({ namesItselfLeader }) => namesItselfLeader);
+  return (
+    hasQuorum(view) &&
+    leader?.health === 'Healthy' &&
+    view.healthyVoters >= view.quorum &&
+    answeringMembers.length === statuses.length &&
+    view.members.length >= getQuorumSize(resolved.cluster.pods.length) &&
+    statuses.every(({ fromMetrics }) => fromMetrics?.silentPeers.length === 0)
+  );
+}

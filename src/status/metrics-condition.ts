@@ -1,0 +1,64 @@
+// What the status, the commands and the Events say about a guard that asks etcd by its metrics.
+
+import { CREDENTIALS_LINK } from '../decision/messages/by-metrics.ts';
+import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
+import { findMetricsCondition, METRICS_CONDITION } from '../kubernetes/guards/etcd-access.ts';
+import type { GuardStatus } from '../kubernetes/guards/guard-resource.ts';
+import { toSentence } from '../text/sentence.ts';
+import type { NewEvent } from '../webhook/admission/events.ts';
+import { toGuardReference, type GuardedCluster } from '../webhook/admission/guard-source.ts';
+import { describeFailedAnswers, type RoundResult } from './cluster-status.ts';
+
+const BY_METRICS = `etcd-guard can't log in to this etcd, and checks the deletions of its pods by etcd's metrics`;
+const WITH_CREDENTIALS = `Credentials would add leadership transfers, alarms, the check for the last good copy, and the commands replace and handoff: see ${CREDENTIALS_LINK}`;
+
+/** Builds the condition MetricsReachable for metrics that answer. */
+export function buildMetricsCondition({ answers }: RoundResult): ConditionState {
+  const isEstimated = [...answers.values()].some((one) => one.kind === 'status' && one.fromMetrics?.isListEstimated);
+  if (!isEstimated) return buildTrueCondition('MetricsAnswer', `${BY_METRICS}. ${WITH_CREDENTIALS}`);
+  const estimate = 'Before etcd 3.6 they have no member list, so the voters are an estimate';
+  return buildTrueCondition('MemberListEstimated', `${BY_METRICS}. ${estimate}. ${WITH_CREDENTIALS}`);
+}
+
+/** `mayEnd` is true if the guard gives up metrics that stay silent. */
+export function buildSilentMetricsCondition({ answers }: RoundResult, { mayEnd }: { readonly mayEnd: boolean }) {
+  const end = mayEnd ? '. After two minutes of that, it no longer protects the leader and the quorum' : '';
+  const causes = describeFailedAnswers(answers).join('; ') || 'there is no pod';
+  return buildFalseCondition(
+    'MetricsSilent',
+    `${BY_METRICS}, but they don't answer, so it denies what it can't check${end} (${causes})`,
+  );
+}
+
+export function getStoredMetricsCondition(status: GuardStatus): ConditionState | null {
+  const stored = findMetricsCondition(status);
+  return stored === undefined ? null : { status: stored.status, reason: stored.reason, message: stored.message };
+}
+
+/** Returns a sentence on the metrics, or none if the guard does not use them. */
+export function describeMetricsAccess({
+  conditions = [],
+}: {
+  readonly conditions?: readonly Readonly<Record<'type' | 'message', string>>[] | undefined;
+}): readonly string[] {
+  return conditions.flatMap(({ type, message }) => (type === METRICS_CONDITION ? toSentence(message) : []));
+}
+
+const ENDS = {
+  silence: "etcd's metrics have not answered for two minutes",
+  'no-listener': 'a pod no longer serves them over plain HTTP',
+};
+
+/** Builds the Event for a guard that has given up the metrics, and has no other way to ask etcd. */
+export function buildMetricsLostEvent(cluster: GuardedCluster, end: keyof typeof ENDS): NewEvent {
+  const effect = cluster.guard.neverSawQuorum
+    ? 'The leader and the quorum are not protected until the metrics answer again, or etcd-guard can log in'
+    : "Deletions can't be checked until the metrics answer again, or etcd-guard can log in";
+  return {
+    involvedObjects: [toGuardReference(cluster)],
+    type: 'Warning',
+    reason: 'MetricsLost',
+    action: 'Discovered',
+    message: `EtcdGuard ${cluster.guard.name} no longer checks deletions by the metrics: ${ENDS[end]}. ${effect}: see ${CREDENTIALS_LINK}`,
+  };
+}
