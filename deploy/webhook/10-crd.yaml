@@ -581,7 +581,8 @@ spec:
                   description: >-
                     How many voters the cluster should have. Present only if it has fewer. The number is
                     spec.members.voters, or else the number of voters that the cluster had earlier, capped
-                    at the replicas of the pods' StatefulSet.
+                    at the replicas of the pods' StatefulSet. An EtcdGuard that has asked etcd only by its
+                    metrics always has this field, and no field voters.
                   minimum: 0
                 healthyVoters:
                   type: integer
@@ -619,7 +620,8 @@ spec:
                         type: string
                         description: >-
                           The member's name in etcd; absent for a pod that is not a known member, and for a
-                          member that has never started.
+                          member that has never started. etcd's metrics have no names, so where they are
+                          used, this is the name of the member's last pod.
                       id:
                         type: string
                         description: The member's id, hexadecimal as etcdctl prints it.
@@ -1022,11 +1024,12 @@ spec:
                     owner of their PVCs, are being deleted. It is Unknown if a PVC can't be read. Writable:
                     etcd has an alarm. Progressing: etcd-guard is blocking a rollout. ServiceFound: the
                     pods' headless Service does not exist. Authenticated: etcd has authentication on, and
-                    spec.members.auth is not set. RestoreFinished: a run of etcd-guard restore is in
-                    progress, or was interrupted. ReplacementFinished: the same for etcd-guard replace.
-                    OverridesEnded: one of the pods or PVCs has an active break-glass annotation. Auditing
-                    is present only in audit mode, and is then True. In that mode, the other conditions
-                    describe what would be protected.
+                    spec.members.auth is not set, or the credentials don't work while etcd's metrics stand
+                    in for them. RestoreFinished: a run of etcd-guard restore is in progress, or was
+                    interrupted. ReplacementFinished: the same for etcd-guard replace. OverridesEnded: one
+                    of the pods or PVCs has an active break-glass annotation. MetricsReachable is present
+                    only while etcd-guard asks etcd by its metrics. Auditing is present only in audit mode,
+                    and is then True. In that mode, the other conditions describe what would be protected.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:

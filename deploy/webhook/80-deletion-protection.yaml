@@ -129,6 +129,11 @@ spec:
         size(variables.volumes[uid].raftIndex) > size(variables.record.raftIndex)))
     - name: conditionReasons
       expression: variables.guard.status.?conditions.orValue([]).map(one, one.?reason.orValue(''))
+    # Metrics have no cluster id, so a leader and a health that come from them decide on no PVC.
+    - name: isAskedByMetrics
+      expression: variables.guard.status.?conditions.orValue([]).exists(one, one.type == 'MetricsReachable')
+    - name: hasLeader
+      expression: has(variables.guard.status.leader) && !variables.isAskedByMetrics
     # The healthy members may be the damaged ones.
     - name: hasCorruptAlarm
       expression: "'CorruptAlarm' in variables.conditionReasons"
@@ -150,7 +155,8 @@ spec:
     - name: needsSuspension
       expression: >-
         request.kind.kind == 'PersistentVolumeClaim' &&
-        !variables.conditionReasons.exists(reason, reason in ['NoPodSelected', 'NeedsSecrets'])
+        !variables.conditionReasons.exists(reason, reason in ['NoPodSelected', 'NeedsSecrets']) &&
+        (!variables.isAskedByMetrics || has(variables.guard.status.quorumSeenTime))
     - name: lift
       expression: >-
         'turn deletion protection off' + (variables.needsSuspension ? ' and suspend the EtcdGuard' : '') +
@@ -163,8 +169,8 @@ spec:
     - name: whyUnknown
       expression: >-
         'etcd-guard can\'t tell whether other members have that data, because ' +
-        ('NeedsSecrets' in variables.conditionReasons ?
-        'it has no credentials for this etcd cluster' : 'the PVC\'s member has never answered it')
+        ('NeedsSecrets' in variables.conditionReasons || variables.isAskedByMetrics ?
+        'it has no credentials that work for this etcd cluster' : 'the PVC\'s member has never answered it')
     # The printed override takes its end from the user's clock. If that is late, the override has ended when it is set.
     - name: breakGlassProblem
       expression: >-
@@ -201,7 +207,7 @@ spec:
         !variables.isKeptFromCollector &&
         (variables.target.?status.?phase.orValue('') == 'Lost' ||
         (variables.hasAnswered ?
-        has(variables.guard.status.leader) && variables.isReviewed && (variables.waitsForGuard || variables.isSpare) :
+        variables.hasLeader && variables.isReviewed && (variables.waitsForGuard || variables.isSpare) :
         variables.record.?spare.orValue(false)))
       reason: Forbidden
       messageExpression: >-
@@ -212,6 +218,8 @@ spec:
         If its pod has just failed or been removed, retry for a minute. If most members are down, keep their PVCs, undo any
         scale-down, and follow docs/repair/lost-quorum.md instead. ') +
         'To let etcd-guard ask etcd, see docs/protect/auto-protect.md#with-and-without-credentials. ' :
+        variables.isAskedByMetrics ? variables.whyUnknown +
+        '. To let etcd-guard ask etcd, see docs/protect/auto-protect.md#with-and-without-credentials. ' :
         !has(variables.guard.status.leader) && variables.isRemoved ?
         'is stopped or has no leader. That data belongs to a removed member, and is the last copy only if the other
         members have lost theirs. If you added its pod to etcd again, it has to start empty. Delete the PVC with
@@ -378,6 +386,11 @@ spec:
         size(variables.volumes[uid].raftIndex) > size(variables.record.raftIndex)))
     - name: conditionReasons
       expression: variables.guard.status.?conditions.orValue([]).map(one, one.?reason.orValue(''))
+    # Metrics have no cluster id, so a leader and a health that come from them decide on no PVC.
+    - name: isAskedByMetrics
+      expression: variables.guard.status.?conditions.orValue([]).exists(one, one.type == 'MetricsReachable')
+    - name: hasLeader
+      expression: has(variables.guard.status.leader) && !variables.isAskedByMetrics
     # The healthy members may be the damaged ones.
     - name: hasCorruptAlarm
       expression: "'CorruptAlarm' in variables.conditionReasons"
@@ -399,7 +412,8 @@ spec:
     - name: needsSuspension
       expression: >-
         request.kind.kind == 'PersistentVolumeClaim' &&
-        !variables.conditionReasons.exists(reason, reason in ['NoPodSelected', 'NeedsSecrets'])
+        !variables.conditionReasons.exists(reason, reason in ['NoPodSelected', 'NeedsSecrets']) &&
+        (!variables.isAskedByMetrics || has(variables.guard.status.quorumSeenTime))
     - name: lift
       expression: >-
         'turn deletion protection off' + (variables.needsSuspension ? ' and suspend the EtcdGuard' : '') +
@@ -412,8 +426,8 @@ spec:
     - name: whyUnknown
       expression: >-
         'etcd-guard can\'t tell whether other members have that data, because ' +
-        ('NeedsSecrets' in variables.conditionReasons ?
-        'it has no credentials for this etcd cluster' : 'the PVC\'s member has never answered it')
+        ('NeedsSecrets' in variables.conditionReasons || variables.isAskedByMetrics ?
+        'it has no credentials that work for this etcd cluster' : 'the PVC\'s member has never answered it')
     # The printed override takes its end from the user's clock. If that is late, the override has ended when it is set.
     - name: breakGlassProblem
       expression: >-
@@ -450,7 +464,7 @@ spec:
         !variables.isKeptFromCollector &&
         (variables.target.?status.?phase.orValue('') == 'Lost' ||
         (variables.hasAnswered ?
-        has(variables.guard.status.leader) && variables.isReviewed && (variables.waitsForGuard || variables.isSpare) :
+        variables.hasLeader && variables.isReviewed && (variables.waitsForGuard || variables.isSpare) :
         variables.record.?spare.orValue(false)))
       reason: Forbidden
       messageExpression: >-
@@ -461,6 +475,8 @@ spec:
         If its pod has just failed or been removed, retry for a minute. If most members are down, keep their PVCs, undo any
         scale-down, and follow docs/repair/lost-quorum.md instead. ') +
         'To let etcd-guard ask etcd, see docs/protect/auto-protect.md#with-and-without-credentials. ' :
+        variables.isAskedByMetrics ? variables.whyUnknown +
+        '. To let etcd-guard ask etcd, see docs/protect/auto-protect.md#with-and-without-credentials. ' :
         !has(variables.guard.status.leader) && variables.isRemoved ?
         'is stopped or has no leader. That data belongs to a removed member, and is the last copy only if the other
         members have lost theirs. If you added its pod to etcd again, it has to start empty. Delete the PVC with

@@ -1027,12 +1027,11 @@ spec:
                     etcd has an alarm. Progressing: etcd-guard is blocking a rollout. ServiceFound: the
                     pods' headless Service does not exist. Authenticated: etcd has authentication on, and
                     spec.members.auth is not set, or the credentials don't work while etcd's metrics stand
-                    in for them. RestoreFinished: a run of etcd-guard restore is in
-                    progress, or was interrupted. ReplacementFinished: the same for etcd-guard replace.
-                    OverridesEnded: one of the pods or PVCs has an active break-glass annotation.
-                    MetricsReachable is present only while etcd-guard asks etcd by its metrics. Auditing
-                    is present only in audit mode, and is then True. In that mode, the other conditions
-                    describe what would be protected.
+                    in for them. RestoreFinished: a run of etcd-guard restore is in progress, or was
+                    interrupted. ReplacementFinished: the same for etcd-guard replace. OverridesEnded: one
+                    of the pods or PVCs has an active break-glass annotation. MetricsReachable is present
+                    only while etcd-guard asks etcd by its metrics. Auditing is present only in audit mode,
+                    and is then True. In that mode, the other conditions describe what would be protected.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:
