@@ -2,15 +2,26 @@
 import { join } from 'node:path';
 
 export const ROOT_PASSWORD = 'sesame';
+export const METRICS_PORT = 2381;
 
 /** What stands between etcd-guard and the members. */
-export type Barrier = 'a password' | 'client certificates' | 'a blocked port' | 'nothing';
+export type Barrier = 'a password' | 'a password and TLS' | 'client certificates' | 'a blocked port' | 'nothing';
+
+export function hasPassword(barrier: Barrier): boolean {
+  return barrier === 'a password' || barrier === 'a password and TLS';
+}
+
+export function hasTls(barrier: Barrier): boolean {
+  return barrier === 'client certificates' || barrier === 'a password and TLS';
+}
 
 export interface ChartValues {
   readonly replicas: number;
   readonly state?: 'new' | 'existing';
   /** The directory with the etcd to run. By default, etcd comes from the PATH. */
   readonly binaries?: string;
+  /** Also serves `/metrics` and `/health` over plain HTTP on a port of their own, as kamaji-etcd does. */
+  readonly metricsUrl?: boolean;
   readonly whenScaled?: 'Retain' | 'Delete';
   readonly extraObjects?: readonly object[];
 }
@@ -25,12 +36,8 @@ export interface ChartTarget {
 
 const CLAIM_SPEC = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
 const POD_NAME = { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } };
-const TLS_SETTINGS = {
-  'client-cert-auth': 'true',
-  'trusted-ca-file': '/pki/ca.crt',
-  'cert-file': '/pki/tls.crt',
-  'key-file': '/pki/tls.key',
-};
+const TLS_SETTINGS = { 'cert-file': '/pki/tls.crt', 'key-file': '/pki/tls.key' };
+const CLIENT_CERTIFICATE_SETTINGS = { 'client-cert-auth': 'true', 'trusted-ca-file': '/pki/ca.crt' };
 
 export function listPodNames(name: string, replicas: number): readonly string[] {
   return Array.from({ length: replicas }, (_, ordinal) => `${name}-${ordinal}`);
@@ -46,7 +53,7 @@ export function buildChartObjects(target: ChartTarget, values: ChartValues): rea
     // A leader that stops together with its followers would try for seven seconds to transfer its leadership.
     terminationGracePeriodSeconds: 2,
     containers: [buildContainer(target, values)],
-    volumes: barrier === 'client certificates' ? [{ name: 'pki', secret: { secretName: name } }] : [],
+    volumes: hasTls(barrier) ? [{ name: 'pki', secret: { secretName: name } }] : [],
   };
   const spec = {
     replicas,
@@ -66,9 +73,9 @@ export function buildChartObjects(target: ChartTarget, values: ChartValues): rea
 }
 
 /** With a password, etcd's settings are variables, as in Bitnami's chart. Otherwise they are flags, as in kamaji-etcd. */
-function buildContainer({ name, barrier }: ChartTarget, { replicas, state = 'new', binaries = '' }: ChartValues) {
-  const hasTls = barrier === 'client certificates';
-  const scheme = hasTls ? 'https' : 'http';
+function buildContainer({ name, barrier }: ChartTarget, values: ChartValues) {
+  const { replicas, state = 'new', binaries = '', metricsUrl = false } = values;
+  const scheme = hasTls(barrier) ? 'https' : 'http';
   const peers = listPodNames(name, replicas).map((pod) => `${pod}=http://${pod}.${name}:2380`);
   const settings = Object.entries({
     name: '$(POD_NAME)',
@@ -80,15 +87,20 @@ function buildContainer({ name, barrier }: ChartTarget, { replicas, state = 'new
     'initial-cluster': peers.join(','),
     'initial-cluster-state': state,
     'bcrypt-cost': '4',
-    ...(hasTls && TLS_SETTINGS),
+    ...(metricsUrl && { 'listen-metrics-urls': `http://0.0.0.0:${METRICS_PORT}` }),
+    ...(hasTls(barrier) && TLS_SETTINGS),
+    ...(barrier === 'client certificates' && CLIENT_CERTIFICATE_SETTINGS),
   });
   const container = {
     name: 'etcd',
     image: 'etcd:test',
     command: [join(binaries, 'etcd')],
-    volumeMounts: [{ name: 'data', mountPath: '/volume' }, ...(hasTls ? [{ name: 'pki', mountPath: '/pki' }] : [])],
+    volumeMounts: [
+      { name: 'data', mountPath: '/volume' },
+      ...(hasTls(barrier) ? [{ name: 'pki', mountPath: '/pki' }] : []),
+    ],
   };
-  if (barrier !== 'a password') {
+  if (!hasPassword(barrier)) {
     return { ...container, env: [POD_NAME], args: settings.map(([flag, value]) => `--${flag}=${value}`) };
   }
   const variables = settings.map(([flag, value]) => ({

@@ -16,7 +16,15 @@ import { createTemporaryDirectory, type TemporaryDirectory } from '../processes/
 import { until } from '../processes/until.ts';
 import { findHelmBinary } from '../programs/helm.ts';
 import { requireBinary } from '../programs/require-binary.ts';
-import { buildChartObjects, listPodNames, ROOT_PASSWORD, type Barrier, type ChartValues } from './helm-etcd-chart.ts';
+import {
+  buildChartObjects,
+  hasPassword,
+  hasTls,
+  listPodNames,
+  ROOT_PASSWORD,
+  type Barrier,
+  type ChartValues,
+} from './helm-etcd-chart.ts';
 
 const CLIENT_PORT = 2379;
 const SLOW = { timeoutMs: 180_000, intervalMs: 500 };
@@ -74,11 +82,11 @@ export class HelmEtcd {
   /** Installs the chart, and waits until etcd is Ready and has stored the key that `hasData` reads. */
   static async start(api: KubeApiserver, options: HelmEtcdOptions): Promise<HelmEtcd> {
     const etcd = new HelmEtcd(api, options, await createTemporaryDirectory('helm-etcd'));
-    if (etcd.barrier === 'client certificates') await etcd.#issueCertificate();
+    if (hasTls(etcd.barrier)) await etcd.#issueCertificate();
     if (etcd.barrier === 'a blocked port') await etcd.#blockPort();
     etcd.#kubelet = await startKubelet({ api, nodeName: etcd.nodeName, run: (pod) => etcd.#run(pod) });
     await etcd.install();
-    for (const command of etcd.barrier === 'a password' ? ENABLE_AUTHENTICATION : []) await etcd.#etcdctl(command);
+    for (const command of hasPassword(etcd.barrier) ? ENABLE_AUTHENTICATION : []) await etcd.#etcdctl(command);
     await until('etcd takes a write', () => etcd.#etcdctl(`put owner ${etcd.nodeName}`));
     return etcd;
   }
@@ -196,8 +204,9 @@ export class HelmEtcd {
     const authority = await CertificateAuthority.create();
     const names = this.pods.flatMap((pod) => [`${pod}.${this.name}`, this.getHost(pod)]);
     const { cert, key } = await authority.issue({ commonName: 'etcd', names });
-    this.#secret = { 'ca.crt': authority.cert, 'tls.crt': cert, 'tls.key': key };
-    for (const [file, text] of Object.entries(this.#secret)) await writeFile(this.#getPath(file), text);
+    const files = { 'ca.crt': authority.cert, 'tls.crt': cert, 'tls.key': key };
+    this.#secret = { ...(hasPassword(this.barrier) && this.#secret), ...files };
+    for (const [file, text] of Object.entries(files)) await writeFile(this.#getPath(file), text);
   }
 
   async #run(pod: KubeObject): Promise<RunningPod> {
@@ -220,11 +229,11 @@ export class HelmEtcd {
   }
 
   async #etcdctl(command: string, pod = `${this.name}-0`): Promise<string> {
-    const hasTls = this.barrier === 'client certificates';
     const args = [
-      `--endpoints=${hasTls ? 'https' : 'http'}://${this.getHost(pod)}:${CLIENT_PORT}`,
-      ...(hasTls ? ['--cacert=ca.crt', '--cert=tls.crt', '--key=tls.key'] : []),
-      ...(this.barrier === 'a password' ? [`--user=root:${ROOT_PASSWORD}`] : []),
+      `--endpoints=${hasTls(this.barrier) ? 'https' : 'http'}://${this.getHost(pod)}:${CLIENT_PORT}`,
+      ...(hasTls(this.barrier) ? ['--cacert=ca.crt'] : []),
+      ...(this.barrier === 'client certificates' ? ['--cert=tls.crt', '--key=tls.key'] : []),
+      ...(hasPassword(this.barrier) ? [`--user=root:${ROOT_PASSWORD}`] : []),
       ...command.split(' '),
     ];
     const options = { cwd: this.#directory.path, extendEnv: false, env: etcdEnvironment() };
