@@ -1,3 +1,5 @@
+import { performance as nodePerformance } from 'node:perf_hooks';
+
 /** The time source of the etcd client. Tests replace it so that they need not wait. */
 export interface Clock {
   /** Returns monotonic milliseconds. Only differences are meaningful. */
@@ -25,4 +27,4 @@ export const systemClock: Clock = {
  */
 export type ActiveMs = () => number;
 
-export const getProcessActiveMs: ActiveMs = () => performance.eventLoopUtilization().active;
+export const getProcessActiveMs: ActiveMs = () => nodePerformance.eventLoopUtilization().active;

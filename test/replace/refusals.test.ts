@@ -85,7 +85,7 @@ const CASES: Readonly<Record<Exclude<Refusal['kind'], 'rollout-needs-health'>, r
   'data-only': [
     {
       kubernetes: { listGuards: async () => [buildDataOnlyGuard()] },
-      says: /keeps only the data[^]*\n {2}etcd-guard init kv -n shop\n/,
+      says: /lacks the credentials[^]*\n {2}etcd-guard init kv -n shop\n/,
     },
   ],
   'bad-guard': [

@@ -1,6 +1,6 @@
 // What the conditions and the commands say about an EtcdGuard that keeps only the data.
 import { describe, expect, test } from 'vitest';
-import { checkNode } from '../../src/cli/check/check-nodes.ts';
+import { checkNode, planDrainOrder } from '../../src/cli/check/check-nodes.ts';
 import { dryRunByName, toCheckResult } from '../../src/cli/check/dry-run.ts';
 import { readDeletedOwnerCondition } from '../../src/status/deleted-owners.ts';
 import { claimObject, guardObject } from '../fakes/kubernetes-objects.ts';
@@ -12,7 +12,7 @@ describe.each([
 ])('in a namespace %s', (_name, namespaceLabels) => {
   test('the conditions say both halves, and how to get full protection', async () => {
     const { status } = await setUp({ namespaceLabels }).readObservation();
-    expect(status.reason).toBe('NeedsSecrets');
+    expect(status).toMatchObject({ reason: 'NeedsSecrets', disruptionsAllowed: null });
     const conditions = Object.fromEntries(status.conditions.map((condition) => [condition.type, condition]));
     expect(conditions).toMatchObject({
       Accepted: { status: 'False', message: expect.stringContaining(BOTH_HALVES) },
@@ -34,15 +34,23 @@ describe.each([
     expect({ isConclusive, calls }).toEqual({ isConclusive: true, calls: [] });
   });
 
-  test.each(['auto', 'direct', 'webhook'] as const)('check --via=%s allows, as without an EtcdGuard', async (via) => {
-    const notes: string[] = [];
-    const { guards } = setUp({ namespaceLabels });
-    const request = { guards, via, operation: 'delete', printNote: (note: string) => void notes.push(note) } as const;
-    const result = await dryRunByName('etcd-0', request);
-    expect(result).toMatchObject({ reason: 'NotGuarded', message: expect.stringContaining(BOTH_HALVES), warnings: [] });
-    expect(result && toCheckResult(result)).toBe('allow');
-    expect(notes).toEqual([]);
-  });
+  test.each(['auto', 'direct', 'webhook'] as const)(
+    "check --via=%s does not approve what etcd-guard can't see",
+    async (via) => {
+      const notes: string[] = [];
+      const { guards } = setUp({ namespaceLabels });
+      const request = { guards, via, operation: 'delete', printNote: (note: string) => void notes.push(note) } as const;
+      const result = await dryRunByName('etcd-0', request);
+      expect(result).toMatchObject({
+        decision: 'allow',
+        reason: 'Unverifiable',
+        message: expect.stringContaining(BOTH_HALVES),
+        warnings: [],
+      });
+      expect(result && toCheckResult(result)).toBe('unknown');
+      expect(notes).toEqual([]);
+    },
+  );
 
   test('status and check agree on a suspended EtcdGuard', async () => {
     const { kubernetes, guards, readStatus } = setUp({ namespaceLabels });
@@ -55,7 +63,7 @@ describe.each([
     expect(await dryRunByName('etcd-0', request)).toMatchObject({ decision: 'allow', reason: 'Suspended' });
   });
 
-  test('check allows the drain of a node with several members', async () => {
+  test('check approves no drain of its nodes, and advises no order', async () => {
     const { guards } = setUp({ namespaceLabels });
     const pods = (await guards.find('default')).flatMap((snapshot) =>
       snapshot.pods.map((pod) => ({ pod, guard: 'etcd', standIn: false, isRecordedLeader: false })),
@@ -63,9 +71,10 @@ describe.each([
     const context = { guards, via: 'auto', printNote: () => undefined } as const;
     const node = await checkNode('one', { pods, hasMemberWithoutPod: false }, context);
     expect([node.decision, ...node.pods.map(({ dryRun }) => dryRun.reason)]).toEqual([
-      'allow',
-      ...PODS.map(() => 'NotGuarded'),
+      'unknown',
+      ...PODS.map(() => 'Unverifiable'),
     ]);
+    expect(await planDrainOrder([node], context)).toEqual([]);
   });
 });
 

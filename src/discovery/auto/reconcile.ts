@@ -103,12 +103,16 @@ async function restoreLabel(state: NamespaceState, context: ReconcileContext): P
   return { ...state, namespace };
 }
 
-const JUST_BEGUN_MS = 60_000;
-
 /** Such a guard needed no label until a moment ago, so nobody has removed the label. */
 function hasJustBegunWithMetrics({ object, guard }: StoredGuard): boolean {
-  const sinceMs = Date.parse(findMetricsCondition(guard?.status ?? {})?.lastTransitionTime ?? '');
-  return getAccessWithoutMetrics(object) === 'none' && Date.now() - sinceMs < JUST_BEGUN_MS;
+  const condition = findMetricsCondition(guard?.status ?? {});
+  return getAccessWithoutMetrics(object) === 'none' && isRecent(condition?.lastTransitionTime);
+}
+
+const RECENT_MS = 30_000;
+
+function isRecent(time = ''): boolean {
+  return Date.now() - Date.parse(time) < RECENT_MS;
 }
 
 class Reconciliation {
@@ -311,14 +315,11 @@ class Reconciliation {
       const state = findNamespaceLabelProblem(this.#state) ?? getGuardState(etcd.replicas === 0, stored, takeover);
       return this.#patchGuard(etcd, stored, chooseQuorumAndSelector(etcd, guard, quorumPolicy) ?? {}, state);
     }
-    // The first status shows whether the metrics answer.
-    const isUntried = guard.status.observedGeneration === undefined && servesMetrics(etcd);
-    return this.#patchGuard(
-      etcd,
-      stored,
-      { selector: chooseSelector(etcd, guard) },
-      isUntried ? { reason: 'Pending' } : connection,
-    );
+    // The first status shows whether the metrics answer. The wait for it ends, because the API server may reject it.
+    const isUntried = guard.status.observedGeneration === undefined && isRecent(object.metadata.creationTimestamp);
+    const result: ReconcileResult =
+      isUntried && servesMetrics(etcd) ? { reason: 'Pending', hasNoLeader: true } : connection;
+    return this.#patchGuard(etcd, stored, { selector: chooseSelector(etcd, guard) }, result);
   }
 
   /** Returns a connection only once the namespace has the label that a connected guard needs. */

@@ -36,6 +36,7 @@ test('knows exactly the reasons that a condition of an EtcdGuard can have', asyn
     'status/deletion-protection',
     'status/alarms',
     'status/held-rollout',
+    'status/metrics-condition',
     'status/missing-credentials',
     'status/missing-service',
     'status/weaknesses',

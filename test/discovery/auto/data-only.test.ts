@@ -4,9 +4,10 @@ import { getEtcdAccess } from '../../../src/kubernetes/guards/etcd-access.ts';
 import { listProtectedClaims } from '../../../src/kubernetes/guards/deletion-protection.ts';
 import type { Json } from '../../../src/text/json.ts';
 import { claimObject, guardObject, namespaceObject, podObject } from '../../fakes/kubernetes-objects.ts';
-import { DATA_DIR, LISTENS, LockedEtcd, PROTECT } from './locked-etcd.ts';
+import { DATA_DIR, LockedEtcd, PROTECT } from './locked-etcd.ts';
 
 const PVC = 'PersistentVolumeClaim';
+const LISTENS_WITH_TLS = '--listen-client-urls=https://0.0.0.0:2379';
 const ALL_KEPT = '0 kept, 1 kept, 2 kept';
 const ALL_ANSWERED = '0 answered, 1 answered, 2 answered';
 const BOTH_HALVES = /^EtcdGuard etcd keeps only the data of this etcd\. The leader and the quorum are not protected: /;
@@ -89,8 +90,8 @@ describe('an etcd that needs a Secret', () => {
 
   test.each<[string, Json]>([
     ['shows no --listen-client-urls, as PD', { args: ['--client-urls=http://0.0.0.0:2379', DATA_DIR] }],
-    ['shows no data directory', { args: [LISTENS] }],
-    ['has its data beside the PVC', { args: [LISTENS, '--data-dir=/elsewhere'] }],
+    ['shows neither metrics nor a data directory', { args: [LISTENS_WITH_TLS] }],
+    ['shows no metrics, and has its data beside the PVC', { args: [LISTENS_WITH_TLS, '--data-dir=/elsewhere'] }],
   ])('gets no EtcdGuard if it %s', async (_, container) => {
     const ports = [{ containerPort: 2379 }, { containerPort: 2380 }];
     const site = await start({ replicas: 1, container: { ...container, ports } });
@@ -106,8 +107,8 @@ describe('an etcd that needs a Secret', () => {
     expect((await start({ container: { args: [], env } })).describeRecords()).toBe(ALL_KEPT);
   });
 
-  test('gets no EtcdGuard without deletion protection', async () => {
-    const site = await start({}, { deletionProtection: false });
+  test('gets no EtcdGuard without deletion protection, if it shows no metrics', async () => {
+    const site = await start({ container: { args: [LISTENS_WITH_TLS, DATA_DIR] } }, { deletionProtection: false });
     expect([site.guard, listEvents(site)]).toEqual([null, [['NeedsSecrets', expect.stringMatching(NOT_PROTECTED)]]]);
   });
 
