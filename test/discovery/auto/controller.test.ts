@@ -253,7 +253,13 @@ describe('a new etcd', () => {
   test.each<[string, Partial<typeof USUAL>, Parameters<FakeKubernetes['put']>[0]?]>([
     ['HostNetwork', { podSpec: { hostNetwork: true } }],
     ['SystemNamespace', { namespace: 'kube-system' }, namespaceObject('kube-system', {})],
-    ['NeedsSecrets', { container: { env: [{ ...password, valueFrom: { secretKeyRef } }] } }],
+    [
+      'NeedsSecrets',
+      {
+        args: ['--listen-client-urls=https://0.0.0.0:2379'],
+        container: { env: [{ ...password, valueFrom: { secretKeyRef } }] },
+      },
+    ],
     ['UnknownConnection', { container: { env: [{ ...password, value: 'written out' }] } }],
     ['UnknownConnection', { args: ['--listen-client-urls=http://127.0.0.1:2379'] }],
     ['NameTaken', {}, guardObject({ spec: { selector: { matchLabels: { app: 'other' } } } })],
