@@ -12,8 +12,9 @@ autoProtect:
   # Creates an EtcdGuard for each unprotected etcd cluster that a StatefulSet or an operator runs, and labels its
   # namespace. If you turn this off later, those EtcdGuards stay active.
   enabled: true
-  # Lets etcd-guard read the Secrets of all namespaces, so that auto-protect can protect etcd clusters that require a
-  # client certificate or a password.
+  # Lets etcd-guard read the Secrets of all namespaces, so that auto-protect finds etcd's password or client
+  # certificate. Without them, etcd-guard checks etcd by its metrics, or else keeps only the data. See
+  # docs/protect/auto-protect.md#with-and-without-credentials.
   secrets: false
   # Deletion protection in the EtcdGuards that auto-protect manages. Their PVCs and namespaces can be deleted only after
   # you turn deletion protection off. Turn this off where automation deletes etcd clusters. Your own EtcdGuards have

@@ -189,10 +189,12 @@ describe('null', () => {
 });
 
 test.each([
-  [[], 'keeps only its data, and does not protect its\nleader or its quorum'],
-  [['--set=autoProtect.deletionProtection=false'], 'or a password, it is not protected'],
+  [[], "NeedsSecrets, and\nkeeps only the cluster's data."],
+  [['--set=autoProtect.deletionProtection=false'], 'NeedsSecrets, and\nthe cluster is not protected.'],
 ])('with %j, the notes say what an etcd cluster with credentials gets', async (flags, text) => {
-  expect(await renderNotes(...flags)).toContain(text);
+  const notes = await renderNotes(...flags);
+  expect(notes).toContain("protects its leader and its quorum by reading\netcd's metrics");
+  expect(notes).toContain(text);
 });
 
 test('the PodDisruptionBudget can be replaced by extra objects, given as maps or as text', async () => {

@@ -18,7 +18,7 @@ tests:
           - exp_labels: { severity: warning, reason: NotReached }
             exp_annotations:
               summary: 'Auto-protect leaves 6 etcd pods unprotected: NotReached.'
-              description: 'Deletions of these pods are allowed without a check. The metric etcdguard_unguarded_pods shows their namespaces. The runbook has the next step for each reason.'
+              description: 'Deletions of these pods are usually allowed without a check. The metric etcdguard_unguarded_pods shows their namespaces. The runbook has the next step for each reason.'
               runbook: docs/runbooks/EtcdGuardAutoProtectIncomplete.md
       - alertname: EtcdGuardAutoProtectIncomplete
         eval_time: 36m
