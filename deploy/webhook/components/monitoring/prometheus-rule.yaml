@@ -234,7 +234,7 @@ spec:
             severity: warning
           annotations:
             summary: 'Auto-protect leaves {{ $value }} etcd pods unprotected: {{ $labels.reason }}.'
-            description: Deletions of these pods are allowed without a check. The metric
+            description: Deletions of these pods are usually allowed without a check. The metric
               etcdguard_unguarded_pods shows their namespaces. The runbook has the next step for
               each reason.
             runbook: docs/runbooks/EtcdGuardAutoProtectIncomplete.md
