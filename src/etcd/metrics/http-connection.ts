@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { Agent, get, type IncomingMessage } from 'node:http';
+import { finished } from 'node:stream/promises';
 import type { Clock } from '../../concurrency/clock.ts';
 import { getErrorCode } from '../../text/error.ts';
 import { buildErrorFailure, classifySocketError, TIMED_OUT, toOutcomeLabel, type Outcome } from '../failure.ts';
@@ -56,12 +57,8 @@ export class HttpConnection {
   async #read<T>({ path, onText, finish }: PageRequest<T>, signal: AbortSignal): Promise<Outcome<T>> {
     try {
       const response = await this.#send(path, signal);
-      let bytes = 0;
-      for await (const text of response.setEncoding('latin1').map(String)) {
-        bytes += Math.max(text.length, MIN_CHUNK_BYTES);
-        if (bytes > MAX_PAGE_BYTES) return { ok: false, failure: buildErrorFailure({ kind: 'PageTooLarge' }) };
-        onText?.(text);
-      }
+      if (!(await readBody(response, onText)))
+        return { ok: false, failure: buildErrorFailure({ kind: 'PageTooLarge' }) };
       return finish(response.statusCode ?? 0);
     } catch (error) {
       return { ok: false, failure: signal.aborted ? TIMED_OUT : classifySocketError(getErrorCode(error)) };
@@ -72,6 +69,8 @@ export class HttpConnection {
     const request = get(`http://${this.#address}${path}`, { agent: this.#agent, signal });
     // An error after the headers also ends the response, where it is handled.
     request.on('error', () => undefined);
+    // etcd sends no interim response, and no limit would count a flood of them.
+    request.on('information', () => request.destroy());
     try {
       const [response]: readonly IncomingMessage[] = await once(request, 'response', { signal });
       if (response !== undefined) return response;
@@ -81,4 +80,22 @@ export class HttpConnection {
     }
     return this.#send(path, signal);
   }
+}
+
+/** Returns false if the body is too large, and then closes the connection. */
+async function readBody(response: IncomingMessage, onText: PageRequest<unknown>['onText']): Promise<boolean> {
+  const { socket } = response;
+  const startBytes = socket.bytesRead;
+  let chunks = 0;
+  const isTooLarge = () => Math.max(socket.bytesRead - startBytes, chunks * MIN_CHUNK_BYTES) > MAX_PAGE_BYTES;
+  // An iterator would join the chunks, and so hide their number.
+  response.setEncoding('latin1').on('data', (text: string) => {
+    chunks += 1;
+    if (isTooLarge()) response.destroy();
+    else onText?.(text);
+  });
+  await finished(response).catch((error: unknown) => {
+    if (!isTooLarge()) throw error;
+  });
+  return !isTooLarge();
 }
