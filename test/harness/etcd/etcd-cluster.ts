@@ -51,6 +51,8 @@ export interface EtcdClusterOptions {
   readonly binaries?: string;
   /** More command-line arguments for every member. */
   readonly args?: readonly string[];
+  /** The ports on which each member serves /metrics and /health without TLS. Each member then needs its own address. */
+  readonly metricsPorts?: readonly number[];
 }
 
 export interface EtcdClientCertificates extends CertificateFiles {
@@ -476,6 +478,7 @@ export class EtcdCluster {
         ? ['--client-cert-auth', `--trusted-ca-file=${this.certificates.caFile}`]
         : []),
       ...(this.#options.selfSigned ? ['--auto-tls'] : []),
+      ...buildMetricsFlags(member.host, this.#options.metricsPorts),
       ...(this.#options.args ?? []),
     ];
     return ManagedProcess.start(this.#programs.get(member.name) ?? this.#etcd, args, {
@@ -562,6 +565,11 @@ export class EtcdCluster {
     if (member === undefined) throw new Error(`no etcd member ${name}`);
     return member;
   }
+}
+
+function buildMetricsFlags(host: string, ports: readonly number[] = []): readonly string[] {
+  const urls = ports.map((port) => `http://${host}:${port}`);
+  return urls.length === 0 ? [] : [`--listen-metrics-urls=${urls.join(',')}`];
 }
 
 function describe(member: Started): EtcdMember {
