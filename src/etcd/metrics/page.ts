@@ -47,10 +47,8 @@ export class MetricsParser {
 
   write(chunk: string): void {
     const text = this.#rest + chunk;
-    for (const { groups: { name = '', labels = '', value } = {} } of text.matchAll(SAMPLE)) {
-      if (this.#samples.length > MAX_SAMPLES) break;
-      this.#samples.push({ name, id: parseIdLabel(labels), value: Number(value) });
-    }
+    // Most chunks have only the metrics of Go and gRPC, and this search is much faster than the regular expression.
+    if (text.includes('\netcd_')) this.#addSamples(text);
     const lineStart = text.lastIndexOf('\n');
     this.#rest = lineStart >= 0 && text.length - lineStart <= MAX_LINE_LENGTH ? text.slice(lineStart) : '';
   }
@@ -73,6 +71,13 @@ export class MetricsParser {
       appliedIndex,
       ...this.#getPeers(id),
     };
+  }
+
+  #addSamples(text: string): void {
+    for (const { groups: { name = '', labels = '', value } = {} } of text.matchAll(SAMPLE)) {
+      if (this.#samples.length > MAX_SAMPLES) break;
+      this.#samples.push({ name, id: parseIdLabel(labels), value: Number(value) });
+    }
   }
 
   #getPeers(ownId: MemberId): Pick<MemberMetrics, 'members' | 'connectedPeers' | 'disconnectedPeers'> {
