@@ -41,6 +41,8 @@ export interface Lengths {
   readonly distantPairs: number;
   /** `overload/pvcs`: the pairs of each burst. */
   readonly claimBurstPairs: number;
+  /** `secured`: the numbers of etcd clusters in the burst of deletions, and in the later burst of evictions. */
+  readonly securedFleets: { readonly deletions: number; readonly evictions: number };
   readonly hangs: number;
 }
 
@@ -88,6 +90,7 @@ const FULL: Lengths = {
   overloadPairs: 5,
   distantPairs: 2,
   claimBurstPairs: 3,
+  securedFleets: { deletions: 40, evictions: 110 },
   hangs: 2,
 };
 
@@ -120,6 +123,7 @@ const QUICK: Lengths = {
   overloadPairs: 1,
   distantPairs: 1,
   claimBurstPairs: 1,
+  securedFleets: { deletions: 40, evictions: 110 },
   hangs: 1,
 };
 

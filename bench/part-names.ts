@@ -7,6 +7,7 @@ export const PARTS = {
   apiserver: "deletions, evictions and a node's drain in the default installation",
   overload: 'evictions and deletions in up to 300 etcd clusters at once, at a replica that is short of CPU',
   'overload/pvcs': "only that part's deletions of hundreds of other workloads' PVCs",
+  secured: 'reviews, CPU at rest and bursts for secured etcd clusters, by their metrics and over gRPC',
   hang: 'reviews while one of five members hangs',
   crowd: 'reviews of hundreds of etcd clusters at once',
   growth: '1 and 1,000 EtcdGuards in one process, from a file',

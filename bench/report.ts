@@ -73,9 +73,9 @@ function measureReviewBytes(): number {
 /** Returns what the docs are generated from. */
 export function collectResults({ options, machine, results }: Measured): Results {
   const parts = [...results.values()];
-  const targets = parts
-    .flatMap(({ rows }) => rows)
-    .flatMap(({ what, figure, target, met }) => (met === null ? [] : [{ what, figure, target, met }]));
+  const targets = [...results].flatMap(([part, { rows }]) =>
+    rows.flatMap(({ what, figure, target, met }) => (met === null ? [] : [{ part, what, figure, target, met }])),
+  );
   const figures: Figures = {};
   for (const part of parts) Object.assign(figures, part.figures);
   const versions = { current: packageJson.version, released: LATEST_VERSION };

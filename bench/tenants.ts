@@ -8,16 +8,24 @@ const HOSTS = ['127.0.0.231', '127.0.0.232', '127.0.0.233'];
 const CONCURRENCY = 8;
 
 /** Starts the etcd that plays all of the tenants' etcds: three members that require client certificates. */
-export async function startTenantEtcd(): Promise<EtcdCluster> {
+export async function startTenantEtcd(metricsPorts: readonly number[] = []): Promise<EtcdCluster> {
   return startEtcdCluster({
     members: HOSTS.length,
     hosts: HOSTS,
     clientPort: await findFreePort(HOSTS[0]),
     clientCertAuth: true,
     certificateNames: () => HOSTS,
+    metricsPorts,
     electionTimeoutMs: 5_000,
     heartbeatMs: 500,
   });
+}
+
+/** Returns this many ports that are free for the tenants' etcd. */
+export async function findTenantPorts(count: number): Promise<readonly number[]> {
+  const ports: number[] = [];
+  while (ports.length < count) ports.push(await findFreePort(HOSTS[0]));
+  return ports;
 }
 
 /** Calls `work` for each number from `from` up to but excluding `to`, a few at a time. */
@@ -33,6 +41,14 @@ export async function forEachNumber(
   await Promise.all(Array.from({ length: CONCURRENCY }, worker));
 }
 
+interface Tenant {
+  readonly namespace: string;
+  readonly name: string;
+  readonly app?: string;
+  /** The port of `--listen-metrics-urls` in the pods' spec. */
+  readonly metricsPort?: number | undefined;
+}
+
 /**
  * Creates what a chart and the controllers would for one etcd: a StatefulSet, claims, Ready pods, and for TLS two
  * Secrets.
@@ -40,14 +56,14 @@ export async function forEachNumber(
 export async function createEtcd(
   admin: KubeClient,
   etcd: EtcdCluster,
-  { namespace, name, app = 'etcd' }: { readonly namespace: string; readonly name: string; readonly app?: string },
+  { namespace, name, app = 'etcd', metricsPort }: Tenant,
 ): Promise<void> {
   const core = `/api/v1/namespaces/${namespace}`;
   const { members } = etcd;
   for (const [role, stringData] of Object.entries(await readSecretData(etcd)))
     await admin.create(`${core}/secrets`, { metadata: { name: `${name}-${role}` }, stringData });
   const labels = buildLabels(app, name);
-  const spec = buildEtcdPodSpec(name, etcd);
+  const spec = buildEtcdPodSpec(name, etcd, metricsPort);
   const { metadata } = await admin.create(`/apis/apps/v1/namespaces/${namespace}/statefulsets`, {
     metadata: { name, labels },
     spec: {
@@ -134,7 +150,7 @@ export async function createClaim(
   return { name: 'data', persistentVolumeClaim: { claimName: metadata.name } };
 }
 
-function buildEtcdPodSpec(name: string, { members, certificates }: EtcdCluster) {
+function buildEtcdPodSpec(name: string, { members, certificates }: EtcdCluster, metricsPort?: number) {
   const hasTls = certificates !== undefined;
   const tlsArgs = [
     '--cert-file=/tls/tls.crt',
@@ -150,6 +166,7 @@ function buildEtcdPodSpec(name: string, { members, certificates }: EtcdCluster) 
       '--data-dir=/data/etcd',
       `--listen-client-urls=${hasTls ? 'https' : 'http'}://0.0.0.0:${members[0]?.port}`,
       ...(hasTls ? tlsArgs : []),
+      ...(metricsPort === undefined ? [] : [`--listen-metrics-urls=http://0.0.0.0:${metricsPort}`]),
     ],
     volumeMounts: [{ name: 'data', mountPath: '/data' }, ...(hasTls ? [{ name: 'tls', mountPath: '/tls' }] : [])],
   };

@@ -4,10 +4,12 @@ import { installChart, startChartReplica } from '../../test/harness/installation
 import { startEtcdCluster, type EtcdCluster } from '../../test/harness/etcd/etcd-cluster.ts';
 import { GUARD_USER } from '../../test/harness/installations/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
+import type { KubeObject } from '../../test/harness/kubernetes/kube-client.ts';
 import { findFreePort } from '../../test/harness/network/loopback.ts';
 import { startServiceNetwork, type ServiceNetwork } from '../../test/harness/network/service-network.ts';
 import { createTemporaryDirectory } from '../../test/harness/processes/reaper.ts';
 import { until } from '../../test/harness/processes/until.ts';
+import { findTenantPorts, startTenantEtcd } from '../tenants.ts';
 
 const HOSTS = ['127.0.0.234', '127.0.0.235', '127.0.0.236'];
 const WAIT = { timeoutMs: 300_000, intervalMs: 1_000 };
@@ -19,7 +21,15 @@ export type Replica = Awaited<ReturnType<typeof startChartReplica>>;
 interface Parts {
   readonly api: KubeApiserver;
   readonly etcd: EtcdCluster;
+  readonly metricsPorts: readonly number[];
   readonly network: ServiceNetwork;
+}
+
+interface InstallationOptions {
+  /** The directory of another chart than this checkout's. */
+  readonly chart?: string;
+  /** If set, etcd requires client certificates, and has a metrics port for each of this many clusters. */
+  readonly securedClusters?: number;
 }
 
 /** Starts an etcd without TLS. Its members share a port, as the pods of a StatefulSet do. */
@@ -38,6 +48,8 @@ export async function startPlainEtcd(): Promise<EtcdCluster> {
 export class Installation {
   readonly api: KubeApiserver;
   readonly etcd: EtcdCluster;
+  /** One for each cluster that etcd plays. With the same port, all clusters would share their rounds and connections. */
+  readonly metricsPorts: readonly number[];
   readonly #network: ServiceNetwork;
   readonly #running: Replica[] = [];
   #replica: Replica | null = null;
@@ -46,21 +58,27 @@ export class Installation {
   private constructor(parts: Parts) {
     this.api = parts.api;
     this.etcd = parts.etcd;
+    this.metricsPorts = parts.metricsPorts;
     this.#network = parts.network;
   }
 
   /** Starts an installation with these chart values and no replica, and stops it after the work. */
-  static async use<T>(values: readonly string[], work: (one: Installation) => Promise<T>, chart?: string): Promise<T> {
+  static async use<T>(
+    values: readonly string[],
+    work: (one: Installation) => Promise<T>,
+    { chart, securedClusters = 0 }: InstallationOptions = {},
+  ): Promise<T> {
     const stops: (() => Promise<unknown>)[] = [];
     try {
       const network = await startServiceNetwork();
       stops.push(() => network.close());
       const api = await startKubeApiserver({ args: network.args });
       stops.push(() => api.stop());
-      const etcd = await startPlainEtcd();
+      const metricsPorts = await findTenantPorts(securedClusters);
+      const etcd = await (securedClusters > 0 ? startTenantEtcd(metricsPorts) : startPlainEtcd());
       stops.push(() => etcd.stop());
-      const installation = new Installation({ api, etcd, network });
-      stops.push(() => installation.#stopReplicas());
+      const installation = new Installation({ api, etcd, metricsPorts, network });
+      stops.push(() => installation.stopReplicas());
       await installChart(api, values, chart);
       return await work(installation);
     } finally {
@@ -75,7 +93,7 @@ export class Installation {
 
   /** Replaces all replicas with one that has reviewed nothing, and to which the API server has no connection. */
   async restartReplica(program: string): Promise<void> {
-    await this.#stopReplicas();
+    await this.stopReplicas();
     await this.routeTo(await this.addReplica(program));
   }
 
@@ -97,7 +115,7 @@ export class Installation {
     try {
       return await work();
     } finally {
-      await this.#stopReplicas();
+      await this.stopReplicas();
       this.#proxy = null;
       proxy.close();
       await directory.remove();
@@ -116,13 +134,17 @@ export class Installation {
   /** Waits until the status of this many EtcdGuards shows all members. Reviews read the pods that it names. */
   async waitUntilHealthy(count: number): Promise<void> {
     const areHealthy = async (): Promise<boolean> => {
-      const guards = await this.api.admin.list('/apis/etcd-guard.io/v1alpha1/etcdguards');
+      const guards = await this.listGuards();
       return guards.filter(({ status }) => status?.['health'] === '3/3').length === count;
     };
     await until(`${count} etcd clusters are healthy`, areHealthy, WAIT);
   }
 
-  async #stopReplicas(): Promise<void> {
+  listGuards(): Promise<readonly KubeObject[]> {
+    return this.api.admin.list('/apis/etcd-guard.io/v1alpha1/etcdguards');
+  }
+
+  async stopReplicas(): Promise<void> {
     this.#network.endpoints.clear();
     for (const replica of this.#running.splice(0)) await replica.process.stop();
   }

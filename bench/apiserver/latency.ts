@@ -11,9 +11,9 @@ import { AUTO, BY_HAND, UNWATCHED, WITH_ETCD, WITH_LOCKS } from './namespaces.ts
 import { Pod } from './pod.ts';
 
 /** Changes of one kind, one right after the other, as `kubectl delete pods --all` makes them. */
-const IN_A_ROW = 30;
+export const IN_A_ROW = 30;
 /** A consistent LIST waits for etcd's progress, which the API server asks for at most this often. */
-const LIST_WAIT_MS = 100;
+export const LIST_WAIT_MS = 100;
 
 /** Without a review, only the webhooks' match conditions cost time. This is relative to a plain DELETE. */
 const MAX_MATCHING_RATIO = 1.5;

@@ -88,7 +88,7 @@ export function formatOverload(fleets: All['overload']): string {
 export function formatCpuAtRest(fleets: All['overload']): string {
   return formatTable(
     ['etcd clusters', 'CPU at rest'],
-    fleets.map(({ clusters, restMillicores }) => [formatDecimal(clusters), `${formatDecimal(restMillicores)}m`]),
+    fleets.map(({ clusters, restMillicores }) => [formatDecimal(clusters), formatMillicores(restMillicores)]),
   );
 }
 
@@ -145,6 +145,67 @@ export function formatClaimComparison(bursts: All['claimBursts'], versions: Resu
         ];
       }),
     ),
+  );
+}
+
+export function formatSecured({ millicores, metrics, grpc }: All['secured']): string {
+  type Access = typeof metrics;
+  const compare = (what: string, get: (access: Access) => number, format: (value: number) => string, digits = 1) => [
+    what,
+    format(get(metrics)),
+    format(get(grpc)),
+    formatRatio(get(metrics), get(grpc), digits),
+  ];
+  const count = (what: string, get: (access: Access) => number) => [
+    what,
+    formatDecimal(get(metrics)),
+    formatDecimal(get(grpc)),
+    '',
+  ];
+  const atRest = `CPU at rest with ${metrics.evictions.requests} etcd clusters`;
+  return formatTable(
+    ['Measurement', 'By metrics', 'Over gRPC', 'Ratio'],
+    [
+      compare(
+        'Delete the leader (denied)',
+        ({ leader }) => leader.ms,
+        (ms) => formatMs(ms, 1),
+      ),
+      compare(
+        'Delete a follower (allowed)',
+        ({ follower }) => follower.ms,
+        (ms) => formatMs(ms, 1),
+      ),
+      compare(`etcd-guard's ${atRest}`, ({ restMillicores }) => restMillicores.guard, formatMillicores, 0),
+      compare(
+        `etcd's ${atRest}, for all members together`,
+        ({ restMillicores }) => restMillicores.etcd,
+        formatMillicores,
+        0,
+      ),
+      ...(['evictions', 'deletions'] as const).flatMap((kind) => [
+        compare(
+          `Time for ${metrics[kind].requests} simultaneous ${kind}, at ${millicores}m of CPU`,
+          (access) => access[kind].seconds,
+          (seconds) => formatSeconds(seconds * 1_000),
+        ),
+        count(`Timeouts during those ${kind}`, (access) => access[kind].timeouts),
+      ]),
+      count('etcd clusters that lost their quorum to those deletions', ({ lostQuorums }) => lostQuorums),
+    ],
+  );
+}
+
+export function formatSecuredReviews({ metrics, grpc }: All['secured']): string {
+  const lines = [
+    ['Delete the leader (denied)', 'by metrics', metrics.leader],
+    ['', 'over gRPC', grpc.leader],
+    ['Delete a follower (allowed)', 'by metrics', metrics.follower],
+    ['', 'over gRPC', grpc.follower],
+  ] as const;
+  return formatTable(
+    ['Request', 'etcd is asked', "etcd-guard's CPU time", "etcd's CPU time, for all members together"],
+    lines.map(([what, how, { guardMs, etcdMs }]) => [what, how, formatMs(guardMs, 1), formatMs(etcdMs, 1)]),
   );
 }
 
@@ -230,6 +291,10 @@ function formatMs(ms: number, digits = 0): string {
 
 function formatSeconds(ms: number): string {
   return `${formatDecimal(ms / 1_000, 1)} s`;
+}
+
+function formatMillicores(millicores: number): string {
+  return Number.isNaN(millicores) ? 'not measured' : `${formatDecimal(millicores)}m`;
 }
 
 function formatMiB(mib: number): string {

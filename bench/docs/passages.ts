@@ -9,10 +9,7 @@ type Clients = NonNullable<Figures['clients']>;
 
 /** Returns the Markdown for each marker in the docs that belongs to a part that ran. */
 export function buildPassages(results: Results): ReadonlyMap<string, string> {
-  const passages = new Map([
-    ['machine', describeMachine(results)],
-    ['targets', describeTargets(results)],
-  ]);
+  const passages = describeRun(results);
   const add = <T>(marker: string, part: PartName, figures: T | undefined, format: (figures: T) => string): void => {
     if (!results.parts.includes(part)) return;
     // Older figures would pass for those of this run and this machine.
@@ -40,6 +37,8 @@ export function buildPassages(results: Results): ReadonlyMap<string, string> {
   add('pvc-comparison', 'overload/pvcs', figures.claimBursts, (bursts) =>
     costs.formatClaimComparison(bursts, versions),
   );
+  add('secured', 'secured', figures.secured, costs.formatSecured);
+  add('secured-reviews', 'secured', figures.secured, costs.formatSecuredReviews);
   add('reviews', 'one', figures.reviewMs, costs.formatReviews);
   add('throughput', 'load', figures.throughput, costs.formatThroughput);
   add('hang', 'hang', figures.hangMs, costs.formatHang);
@@ -51,23 +50,52 @@ export function buildPassages(results: Results): ReadonlyMap<string, string> {
   return passages;
 }
 
+/** The part `secured` names its run and its missed targets separately, so it can be published without the others. */
+function describeRun(results: Results): Map<string, string> {
+  const { parts, targets } = results;
+  const passages = new Map<string, string>();
+  if (parts.some((part) => part !== 'secured')) {
+    passages.set('machine', describeMachine(results));
+    passages.set('targets', describeTargets(targets.filter(({ part }) => part !== 'secured')));
+  }
+  if (parts.includes('secured')) {
+    passages.set('secured-machine', describeSecuredMachine(results));
+    passages.set('secured-targets', describeTargets(targets.filter(({ part }) => part === 'secured')));
+  }
+  return passages;
+}
+
 function describeMachine(results: Results): string {
-  const { isQuick, parts, machine } = results;
+  const { parts, machine } = results;
   const isComplete = parts.length === PART_NAMES.length;
-  const flags = [...(isQuick ? ['--quick'] : []), ...(isComplete ? [] : ['--only', parts.join(',')])];
-  const command = ['npm run bench', ...(flags.length > 0 ? ['--', ...flags] : [])].join(' ');
+  const subject = isComplete ? 'Unless a section names its run, the figures on this page' : 'The latest figures';
   return [
-    `${isComplete ? 'All figures on this page' : 'The latest figures'} come from one run of \`${command}\` on ${describeHardware(results)}.`,
+    `${subject} come from one run of \`${formatCommand(results)}\` on ${describeHardware(results)}.`,
     `That run used Node.js ${machine.nodeVersion}, and etcd ${machine.etcdVersion} for the measurements of costs.`,
     ...(isComplete ? [] : ['The figures of the other parts come from an earlier run, possibly on another machine.']),
   ].join('\n');
+}
+
+function describeSecuredMachine(results: Results): string {
+  const { parts, machine } = results;
+  const run = parts.length === 1 ? 'a separate run' : 'one run';
+  return [
+    `These figures come from ${run} of \`${formatCommand(results)}\` on ${describeHardware(results)}.`,
+    `That run used Node.js ${machine.nodeVersion} and etcd ${machine.etcdVersion}.`,
+  ].join('\n');
+}
+
+function formatCommand({ isQuick, parts }: Results): string {
+  const only = parts.length === PART_NAMES.length ? [] : ['--only', parts.join(',')];
+  const flags = [...(isQuick ? ['--quick'] : []), ...only];
+  return ['npm run bench', ...(flags.length > 0 ? ['--', ...flags] : [])].join(' ');
 }
 
 function describeHardware({ machine }: Results): string {
   return `a machine with ${machine.cpus} CPU${machine.cpus === 1 ? '' : 's'} (${machine.model})`;
 }
 
-function describeTargets({ targets }: Results): string {
+function describeTargets(targets: Results['targets']): string {
   const missed = targets.filter(({ met }) => !met);
   if (missed.length === 0) return 'That run met all of its targets.';
   const lines = missed.map(({ what, figure, target }) =>

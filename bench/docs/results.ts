@@ -33,6 +33,16 @@ const claimBurstRuns = buildFigures(
   'guardMs',
 );
 const growth = z.array(buildFigures('guards', 'idlePercent', 'idleMiB', 'afterLoadMiB'));
+const securedReview = buildFigures('ms', 'guardMs', 'etcdMs');
+const securedBurst = buildFigures('requests', 'seconds', 'timeouts');
+const securedAccess = z.object({
+  leader: securedReview,
+  follower: securedReview,
+  restMillicores: buildFigures('guard', 'etcd'),
+  evictions: securedBurst,
+  deletions: securedBurst,
+  lostQuorums: figure,
+});
 
 const figuresSchema = z
   .object({
@@ -77,6 +87,7 @@ const figuresSchema = z
         released: claimBurstRuns,
       }),
     ),
+    secured: z.object({ millicores: figure, metrics: securedAccess, grpc: securedAccess }),
     hangMs: buildFigures('leader', 'follower', 'crowded', 'transfer'),
     crowd: buildFigures('clusters', 'ms', 'denied'),
     growthFromFile: growth,
@@ -103,7 +114,9 @@ export const resultsSchema = z.object({
   machine: z.object({ cpus: z.int(), model: z.string(), nodeVersion: z.string(), etcdVersion: z.string() }),
   /** The versions that were measured. They are saved, because a later release must not relabel these figures. */
   versions: z.object({ current: z.string(), released: z.string() }),
-  targets: z.array(z.object({ what: z.string(), figure, target: z.string(), met: z.boolean() })),
+  targets: z.array(
+    z.object({ part: z.enum(PART_NAMES), what: z.string(), figure, target: z.string(), met: z.boolean() }),
+  ),
   figures: figuresSchema,
 });
 

@@ -19,6 +19,15 @@ export async function timeAnswer(request: Promise<void>): Promise<Answer> {
   }
 }
 
+/** True if the API server denied the request because it gave up waiting for the webhook. */
+export function isTimeout({ error }: Answer): boolean {
+  return error?.message.includes('failed calling webhook') === true;
+}
+
+export function isLeaderProtected({ error }: Answer): boolean {
+  return error?.message.includes('LeaderProtected') === true;
+}
+
 /** Like client-go, repeats a request up to ten times while the answer names a delay. Returns all answers. */
 export async function sendWithRetries(send: () => Promise<void>): Promise<readonly Answer[]> {
   const answers: Answer[] = [];

@@ -4,7 +4,7 @@ import type { Installation } from '../apiserver/installation.ts';
 import type { Pod } from '../apiserver/pod.ts';
 import { sumMetric } from '../counters.ts';
 import { readProcessorMs } from '../process-figures.ts';
-import { timeAnswer, type Answer } from './answers.ts';
+import { isLeaderProtected, isTimeout, timeAnswer, type Answer } from './answers.ts';
 import type { Fleet } from './fleet.ts';
 
 /** How long `kubectl drain` waits after a 429. */
@@ -45,7 +45,7 @@ export async function measureBurst(installation: Installation, fleet: Fleet, mil
     seconds: (performance.now() - startMs) / 1_000,
     processorMs: (await readProcessorMs(pid)) - usedBeforeMs,
     evicted: answers.filter(({ error }) => error === null).length,
-    timeouts: answers.filter(({ error }) => error?.message.includes('failed calling webhook')).length,
+    timeouts: answers.filter(isTimeout).length,
     retries: answers.length - fleet.followers.length,
     longestAnswerMs: Math.max(...answers.map(({ ms }) => ms)),
     failedProbes: await probes,
@@ -70,7 +70,7 @@ async function countFailedProbes({ leader, bystander }: Fleet, burst: Promise<un
   await delay(FIRST_PROBE_MS);
   do {
     const [deletion, eviction] = await Promise.all([timeAnswer(leader.delete()), timeAnswer(bystander.evict())]);
-    if (deletion.error?.message.includes('LeaderProtected') !== true) failed += 1;
+    if (!isLeaderProtected(deletion)) failed += 1;
     // The API server ignores a timeout for this pod, so only the time shows it.
     if (eviction.error !== null || eviction.ms >= WEBHOOK_TIMEOUT_MS) failed += 1;
   } while (!(await Promise.race([hasEnded, delay(RETRY_MS, false)])));

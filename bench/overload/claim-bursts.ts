@@ -80,7 +80,7 @@ async function measureVersion(bench: Bench, version: Version, millicores: number
     return runs;
   };
   if (version === 'current') return Installation.use([], work);
-  return Installation.use([], work, join(await buildEarlierCheckout(LATEST_RELEASE), CHART));
+  return Installation.use([], work, { chart: join(await buildEarlierCheckout(LATEST_RELEASE), CHART) });
 }
 
 async function createObjects({ api: { admin }, etcd }: Installation, burst: ClaimBurst): Promise<void> {

@@ -73,7 +73,8 @@ export function measureDeletions(
   });
 }
 
-async function prepareDeletions({ api: { admin }, etcd }: Installation, clusters: number) {
+/** Returns all pods of this many clusters, and the deletions of those pods and of their PVCs. */
+export async function prepareDeletions({ api: { admin }, etcd }: Installation, clusters: number) {
   const names = etcd.members.map(({ name }) => name);
   const namespaces = Array.from({ length: clusters }, (_, index) => getNamespace(index + 1));
   const pods = await Promise.all(
@@ -103,7 +104,7 @@ export async function sendDeletions(installation: Installation, deletions: Delet
   return { byCluster, seconds, unreviewed: (await countUnreviewed(installation)) - unreviewedBefore };
 }
 
-function countOutcomes(byCluster: readonly (readonly (readonly Answer[])[])[], toleratedPerCluster: number) {
+export function countOutcomes(byCluster: readonly (readonly (readonly Answer[])[])[], toleratedPerCluster: number) {
   const requests = byCluster.flat();
   const lastErrors = requests.flatMap((answers) => answers.at(-1)?.error ?? []);
   return {
@@ -121,7 +122,7 @@ function isAllowed(answers: readonly Answer[]): boolean {
 }
 
 /** Reads the API server's own count. Its callers can't tell such a request from one that was allowed. */
-async function countUnreviewed({ api }: Installation): Promise<number> {
+export async function countUnreviewed({ api }: Installation): Promise<number> {
   const metrics = await api.admin.requestText('GET', '/metrics');
   const series = metrics.matchAll(/^apiserver_admission_webhook_fail_open_count\{.* (\d+)$/gm);
   return [...series].reduce((sum, [, count]) => sum + Number(count), 0);

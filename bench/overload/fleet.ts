@@ -52,7 +52,8 @@ export async function createClusters(installation: Installation, first: number, 
   await forEachNumber(first, last + 1, async (index) => {
     const namespace = getNamespace(index);
     await admin.create('/api/v1/namespaces', { metadata: { name: namespace } });
-    await createEtcd(admin, installation.etcd, { namespace, name: 'etcd' });
+    const metricsPort = installation.metricsPorts[index - 1];
+    await createEtcd(admin, installation.etcd, { namespace, name: 'etcd', metricsPort });
   });
   await installation.waitUntilHealthy(last);
 }

@@ -1,16 +1,15 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { readCpuRequestMillicores } from '../../test/harness/processes/container-environment.ts';
 import { Installation } from '../apiserver/installation.ts';
+import { measureRest } from '../apiserver/cpu-time.ts';
 import type { Bench } from '../bench.ts';
 import { measureBurst } from '../overload/burst.ts';
 import { reportComparison, type ComparedBurst } from '../overload/comparison.ts';
 import { reportDeletions } from '../overload/deletion-report.ts';
 import { measureDeletions, type DeletionBurst } from '../overload/deletions.ts';
-import { growFleet, resetFleet, CHECK_INTERVAL_MS, SETTLE_MS, type Fleet } from '../overload/fleet.ts';
+import { growFleet, resetFleet, type Fleet } from '../overload/fleet.ts';
 import { measureRepeatedDeletions } from '../overload/repeated-deletions.ts';
 import { report, type FleetResult } from '../overload/report.ts';
 import { calibrateSlowCpu } from '../overload/slow-cpu.ts';
-import { readProcessorMs } from '../process-figures.ts';
 import type { PartResult } from '../result.ts';
 import { interleave } from '../versions.ts';
 
@@ -58,7 +57,7 @@ async function measureEvictions(bench: Bench) {
       bench.reportProgress(`${clusters} etcd clusters`);
       await (fleet === undefined ? installation.restartReplica(current) : resetFleet(installation, fleet, current));
       fleet = await growFleet(installation, clusters, fleet);
-      const restMillicores = bench.options.quick ? Number.NaN : await measureRest(installation);
+      const restMillicores = bench.options.quick ? Number.NaN : (await measureRest(installation)).guard;
       if (turns === 0) {
         const burst = await measureBurst(installation, fleet, millicores);
         results.push({ clusters, restMillicores, current: [burst], released: [] });
@@ -80,13 +79,6 @@ async function measureEvictions(bench: Bench) {
     if (slowMillicores === undefined) throw new Error('the slow CPU needs a fleet that is measured in pairs');
     return { results, compared, slowMillicores };
   });
-}
-
-async function measureRest({ replica }: Installation): Promise<number> {
-  await delay(CHECK_INTERVAL_MS + SETTLE_MS);
-  const beforeMs = await readProcessorMs(replica.process.pid);
-  await delay(CHECK_INTERVAL_MS);
-  return (((await readProcessorMs(replica.process.pid)) - beforeMs) / CHECK_INTERVAL_MS) * 1_000;
 }
 
 async function compareOnSlowCpu(scene: Scene, millicores: number): Promise<ComparedBurst> {

@@ -12,6 +12,7 @@ import { measureHang } from './hang.ts';
 import { load } from './load.ts';
 import { measureOne } from './one.ts';
 import { measureOverload } from './overload.ts';
+import { measureSecured } from './secured.ts';
 import { measureStartup } from './startup.ts';
 
 /** How each part is measured. */
@@ -23,6 +24,7 @@ export const MEASURES: Readonly<Record<PartName, (bench: Bench) => Promise<PartR
   apiserver: measureApiserver,
   overload: measureOverload,
   'overload/pvcs': measureClaimBursts,
+  secured: measureSecured,
   hang: measureHang,
   crowd: measureCrowd,
   growth: measureGrowth,

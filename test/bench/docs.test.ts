@@ -135,9 +135,9 @@ test.each([
 
 test('the docs list the targets that were missed, also from a saved run with a figure that is not a number', () => {
   const targets = [
-    { what: 'Met', figure: 1, target: 'at most 2', met: true },
-    { what: 'Too slow', figure: 5.25, target: 'at most 5', met: false },
-    { what: 'All discarded', figure: Number.NaN, target: '0', met: false },
+    { part: 'one', what: 'Met', figure: 1, target: 'at most 2', met: true },
+    { part: 'one', what: 'Too slow', figure: 5.25, target: 'at most 5', met: false },
+    { part: 'clients', what: 'All discarded', figure: Number.NaN, target: '0', met: false },
   ];
   const saved = resultsSchema.parse(JSON.parse(JSON.stringify({ ...EMPTY, targets })));
   expect(readPassage('targets', saved)?.split('\n').slice(2)).toEqual([
