@@ -10,7 +10,7 @@ let etcd: HelmEtcd;
 
 beforeAll(async () => {
   cluster = await DataOnlyCluster.start(inject('program'), '127.0.157');
-  etcd = await cluster.installProtected({ barrier: 'a password', replicas: 1, whenScaled: 'Delete' });
+  etcd = await cluster.installProtected({ barrier: 'a password and TLS', replicas: 1, whenScaled: 'Delete' });
 });
 
 afterAll(() => cluster?.stop());
@@ -24,19 +24,32 @@ test('kubectl shows the reason and the deletion protection', async () => {
   await expect.poll(() => cluster.kubectl(etcd, accepted), POLL).toContain(BOTH_HALVES);
 });
 
-test.each([
-  'status',
-  'status --via=webhook',
-  'check etcd-0',
-  'check etcd-0 --via=webhook',
-  'wait etcd-0 --for=deletable',
-])('%s says both halves, and succeeds as it does without an EtcdGuard', async (command) => {
-  expect(await run(command)).toMatchObject({ exitCode: 0, stdout: expect.stringContaining(BOTH_HALVES) });
+test('kubectl shows no number of allowed disruptions, because 0 would read as locked down', async () => {
+  const [header = '', row = ''] = (await cluster.kubectl(etcd, 'get etcdguards')).split('\n');
+  const cell = row.slice(header.indexOf('DISRUPTIONS ALLOWED'), header.indexOf('AGE'));
+  expect(cell).toMatch(/^ +$/);
 });
 
-test('check allows the drain of its node', async () => {
-  const stdout = expect.stringMatching(/etcd-0 +yes \(NotGuarded\)/);
-  expect(await run(`check node/${etcd.nodeName}`)).toMatchObject({ exitCode: 0, stdout });
+test.each([
+  ['status', 0],
+  ['status --via=webhook', 0],
+  ['check etcd-0', 3],
+  ['check etcd-0 --via=direct', 3],
+  ['check etcd-0 --via=webhook', 3],
+])('%s says both halves, and exits with %i', async (command, exitCode) => {
+  expect(await run(command)).toMatchObject({ exitCode, stdout: expect.stringContaining(BOTH_HALVES) });
+});
+
+test.each(['auto', 'webhook'])('wait --via=%s says both halves, and times out', async (via) => {
+  const result = await run(`wait etcd-0 --for=deletable --via=${via} --timeout=0s`);
+  expect(result).toMatchObject({ exitCode: 1, stdout: '', stderr: expect.stringContaining(BOTH_HALVES) });
+});
+
+test('check does not approve the drain of its node, and leaves the node out of the order', async () => {
+  const stdout = expect.stringMatching(/etcd-0 +\? \(Unverifiable\)/);
+  expect(await run(`check node/${etcd.nodeName}`)).toMatchObject({ exitCode: 3, stdout });
+  const report: unknown = JSON.parse((await run(`check node/${etcd.nodeName} -o json`)).stdout);
+  expect(report).toMatchObject({ nodes: [{ decision: 'unknown' }], order: [] });
 });
 
 test('the status page says both halves', async () => {

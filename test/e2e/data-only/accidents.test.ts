@@ -1,7 +1,6 @@
-// The chart without values keeps the data of etcd clusters that etcd-guard can't query. The tests run in sequence.
+// The chart without values keeps the data of etcd clusters that etcd-guard can't log in to. The tests run in sequence.
 import { afterAll, beforeAll, describe, inject, test } from 'vitest';
 import {
-  BARRIERS,
   DataOnlyCluster,
   findPrintedCommand,
   getNamespacePath,
@@ -11,13 +10,14 @@ import {
 import { waitUntilGone } from '../../harness/kubernetes/gone.ts';
 import type { Barrier } from '../../harness/workloads/helm-etcd-chart.ts';
 import type { HelmEtcd } from '../../harness/workloads/helm-etcd.ts';
+import { ALL_BARRIERS, installAndSettle } from './setups.ts';
 
 let cluster: DataOnlyCluster;
 let etcds: readonly HelmEtcd[];
 
 beforeAll(async () => {
   cluster = await DataOnlyCluster.start(inject('program'), '127.0.151');
-  etcds = await Promise.all(BARRIERS.map((barrier) => cluster.install({ barrier, replicas: 3 })));
+  etcds = await Promise.all(ALL_BARRIERS.map((barrier) => installAndSettle(cluster, { barrier, replicas: 3 })));
 });
 
 afterAll(() => cluster?.stop());
@@ -36,10 +36,12 @@ async function deleteEverything(etcd: HelmEtcd) {
   return { denials: denials.length, claims: await cluster.listIntactClaims(etcd) };
 }
 
+/** The others need the label: for the webhooks, or because a NetworkPolicy may admit etcd-guard only with it. */
+const WITHOUT_LABEL: readonly Barrier[] = ['a password and TLS', 'client certificates'];
 const NOTHING_DELETED = { denials: 5, claims: ['data-etcd-0', 'data-etcd-1', 'data-etcd-2'] };
 
 describe('while etcd and etcd-guard run', () => {
-  test.concurrent.for(BARRIERS)('the namespace and the PVCs of etcd with %s stay', async (barrier, { expect }) => {
+  test.concurrent.for(ALL_BARRIERS)('the namespace and the PVCs of etcd with %s stay', async (barrier, { expect }) => {
     const etcd = getEtcd(barrier);
     await expect.poll(() => cluster.judgeData(etcd), POLL).toEqual(Array(4).fill(expect.stringMatching(PROTECTED)));
     expect(await deleteEverything(etcd)).toEqual(NOTHING_DELETED);
@@ -47,29 +49,31 @@ describe('while etcd and etcd-guard run', () => {
 });
 
 describe('after helm uninstall', () => {
-  test.concurrent.for(BARRIERS)('they stay with %s, and a new release has the data', async (barrier, { expect }) => {
-    const etcd = getEtcd(barrier);
-    await etcd.uninstall();
-    expect(await deleteEverything(etcd)).toEqual(NOTHING_DELETED);
-    await cluster.awaitNewStatus(etcd);
-    expect(await deleteEverything(etcd)).toEqual(NOTHING_DELETED);
+  test.concurrent.for(ALL_BARRIERS)(
+    'they stay with %s, and a new release has the data',
+    async (barrier, { expect }) => {
+      const etcd = getEtcd(barrier);
+      await etcd.uninstall();
+      expect(await deleteEverything(etcd)).toEqual(NOTHING_DELETED);
+      await cluster.awaitNewStatus(etcd);
+      expect(await deleteEverything(etcd)).toEqual(NOTHING_DELETED);
 
-    await etcd.install();
-    expect(await etcd.hasData()).toBe(true);
-    await cluster.awaitNewStatus(etcd);
-    await cluster.awaitProtection(etcd);
-  });
+      await etcd.install();
+      expect(await etcd.hasData()).toBe(true);
+      await cluster.awaitNewStatus(etcd);
+      await cluster.awaitProtection(etcd);
+    },
+  );
 });
 
 describe('while etcd-guard is down', () => {
   beforeAll(() => cluster.guard.stopReplica());
 
-  test.concurrent.for(BARRIERS)('the namespace and the PVCs of etcd with %s stay', async (barrier, { expect }) => {
+  test.concurrent.for(ALL_BARRIERS)('the namespace and the PVCs of etcd with %s stay', async (barrier, { expect }) => {
     expect(await deleteEverything(getEtcd(barrier))).toEqual(NOTHING_DELETED);
   });
 
-  // A namespace with a blocked port has the label, because a NetworkPolicy may admit etcd-guard only there.
-  test.for(['a password', 'client certificates'] as const)(
+  test.for(WITHOUT_LABEL)(
     'the namespace of etcd with %s has no label, so its members and its other pods can be evicted',
     async (barrier, { expect }) => {
       const etcd = getEtcd(barrier);
@@ -88,10 +92,10 @@ describe('while etcd-guard is down', () => {
     },
   );
 
-  test.concurrent.for(BARRIERS)('they also stay after helm uninstall, with %s', async (barrier, { expect }) => {
+  test.concurrent.for(ALL_BARRIERS)('they also stay after helm uninstall, with %s', async (barrier, { expect }) => {
     const etcd = getEtcd(barrier);
     // In a labelled namespace, the deletion of the pods waits for etcd-guard.
-    await etcd.uninstall({ wait: barrier !== 'a blocked port' });
+    await etcd.uninstall({ wait: WITHOUT_LABEL.includes(barrier) });
     expect(await deleteEverything(etcd)).toEqual(NOTHING_DELETED);
   });
 });
@@ -99,22 +103,28 @@ describe('while etcd-guard is down', () => {
 describe('when etcd-guard is back', () => {
   beforeAll(() => cluster.guard.startReplica());
 
-  test.concurrent.for(BARRIERS)('each member of a new release has the data, with %s', async (barrier, { expect }) => {
-    const etcd = getEtcd(barrier);
-    await etcd.awaitPodsGone();
-    await etcd.install();
-    expect(await Promise.all(etcd.pods.map((pod) => etcd.hasData(pod)))).toEqual([true, true, true]);
-  });
+  test.concurrent.for(ALL_BARRIERS)(
+    'each member of a new release has the data, with %s',
+    async (barrier, { expect }) => {
+      const etcd = getEtcd(barrier);
+      await etcd.awaitPodsGone();
+      await etcd.install();
+      expect(await Promise.all(etcd.pods.map((pod) => etcd.hasData(pod)))).toEqual([true, true, true]);
+    },
+  );
 });
 
 describe('to delete the data on purpose', () => {
-  test.concurrent.for(BARRIERS)('the printed command lets the namespace go, with %s', async (barrier, { expect }) => {
-    const etcd = getEtcd(barrier);
-    const denial = await cluster.kubectl(etcd, `delete namespace ${etcd.namespace} --wait=false`);
-    await cluster.checkout.paste(findPrintedCommand(denial, 'kubectl patch etcdguard'));
-    await expect
-      .poll(() => cluster.kubectl(etcd, `delete namespace ${etcd.namespace} --wait=false`), POLL)
-      .toContain(`"${etcd.namespace}" deleted`);
-    await waitUntilGone(cluster, getNamespacePath(etcd), POLL.timeout);
-  });
+  test.concurrent.for(ALL_BARRIERS)(
+    'the printed command lets the namespace go, with %s',
+    async (barrier, { expect }) => {
+      const etcd = getEtcd(barrier);
+      const denial = await cluster.kubectl(etcd, `delete namespace ${etcd.namespace} --wait=false`);
+      await cluster.checkout.paste(findPrintedCommand(denial, 'kubectl patch etcdguard'));
+      await expect
+        .poll(() => cluster.kubectl(etcd, `delete namespace ${etcd.namespace} --wait=false`), POLL)
+        .toContain(`"${etcd.namespace}" deleted`);
+      await waitUntilGone(cluster, getNamespacePath(etcd), POLL.timeout);
+    },
+  );
 });

@@ -1,15 +1,13 @@
-// Everyday operations work as before on an etcd cluster of which etcd-guard keeps only the data.
+// Everyday operations work as before on an etcd cluster that etcd-guard can't log in to.
 import { afterAll, beforeAll, describe, inject, test } from 'vitest';
 import {
   ALLOWED,
-  BARRIERS,
   DataOnlyCluster,
   findPrintedCommand,
   getClaimPath,
   getGuardPath,
   POLL,
   PROTECTED,
-  SETUPS,
   withTitles,
   type Setup,
 } from '../../harness/installations/data-only-cluster.ts';
@@ -17,6 +15,7 @@ import { waitUntilGone } from '../../harness/kubernetes/gone.ts';
 import type { KubeClient } from '../../harness/kubernetes/kube-client.ts';
 import { findLoginEtcd } from '../../harness/programs/login-etcd.ts';
 import type { HelmEtcd } from '../../harness/workloads/helm-etcd.ts';
+import { ALL_BARRIERS, ALL_SETUPS, awaitMetrics, installAndSettle, servesMetrics } from './setups.ts';
 
 const IN_ORDER = { concurrent: false };
 const REPLACEMENTS = [
@@ -46,21 +45,24 @@ async function awaitReturn(etcd: HelmEtcd): Promise<void> {
   await etcd.awaitRollout();
   await cluster.awaitNewStatus(etcd);
   await cluster.awaitProtection(etcd);
+  if (servesMetrics(etcd)) await awaitMetrics(cluster, etcd);
 }
 
-describe.concurrent.each(withTitles(SETUPS))('%s', (_, setup) => {
+describe.concurrent.each(withTitles(ALL_SETUPS))('%s', (_, setup) => {
+  /** By the metrics, the members of a cluster that can spare one are deleted one at a time. */
+  const isPaced = servesMetrics(setup) && setup.replicas > 1;
   let etcd: HelmEtcd;
 
   beforeAll(async () => {
-    etcd = await cluster.installProtected(setup);
+    etcd = await installAndSettle(cluster, setup);
   });
 
   afterAll(() => cluster.remove(etcd));
 
-  test('a drain evicts each member at the first attempt', IN_ORDER, async ({ expect }) => {
+  test(`a drain evicts each member ${isPaced ? 'in turn' : 'at the first attempt'}`, IN_ORDER, async ({ expect }) => {
     const output = await cluster.kubectl(etcd, `drain ${etcd.nodeName} --timeout=2m`);
     expect(output).toContain(`node/${etcd.nodeName} drained`);
-    expect(output).not.toMatch(/error/i);
+    expect(/error/i.test(output), output).toBe(isPaced);
     await awaitReturn(etcd);
     expect(await etcd.hasData()).toBe(true);
   });
@@ -69,7 +71,8 @@ describe.concurrent.each(withTitles(SETUPS))('%s', (_, setup) => {
   // to the first, it would stop this rollout.
   test('a rollout finishes, also to an etcd that requires a login', IN_ORDER, async ({ expect }) => {
     await etcd.install({ state: 'existing', binaries: await findLoginEtcd() });
-    expect(await cluster.kubectl(etcd, 'get events --field-selector=reason=FailedDelete -o name')).toBe('');
+    if (!isPaced)
+      expect(await cluster.kubectl(etcd, 'get events --field-selector=reason=FailedDelete -o name')).toBe('');
     expect((await cluster.admin.get(getGuardPath(etcd))).status).not.toHaveProperty('quorumSeenTime');
   });
 
@@ -92,6 +95,7 @@ describe.concurrent.each(withTitles(SETUPS))('%s', (_, setup) => {
 
     await cluster.kubectl(etcd, 'label statefulset etcd etcd-guard.io/protect-');
     await cluster.awaitProtection(etcd);
+    if (servesMetrics(setup)) await awaitMetrics(cluster, etcd);
   });
 
   test.for(setup.replicas > 1 ? REPLACEMENTS : [])(
@@ -140,14 +144,14 @@ describe.concurrent.each(withTitles(SETUPS))('%s', (_, setup) => {
 });
 
 const LARGE_SETUPS: readonly Setup[] = [
-  ...BARRIERS.map((barrier) => ({ barrier, replicas: 5 })),
+  ...ALL_BARRIERS.map((barrier) => ({ barrier, replicas: 5 })),
   { barrier: 'a password', replicas: 5, hasNeighbour: true },
 ];
 
 describe.each(['Retain', 'Delete'] as const)('a scale-down to three with whenScaled: %s', (whenScaled) => {
   test.concurrent.for(withTitles(LARGE_SETUPS))('frees two PVCs of %s', async ([, setup], context) => {
     const { expect, onTestFinished } = context;
-    const etcd = await cluster.installProtected({ ...setup, whenScaled });
+    const etcd = await installAndSettle(cluster, { ...setup, whenScaled });
     onTestFinished(() => cluster.remove(etcd));
     const [kept, freed] = [etcd.claims.slice(0, 3), etcd.claims.slice(3)];
 

@@ -1,4 +1,4 @@
-// The installations that keep nothing of an etcd cluster which etcd-guard can't query. The tests run in sequence.
+// The installations that keep nothing of an etcd cluster which etcd-guard can't log in to. The tests run in sequence.
 import { afterAll, beforeAll, describe, inject, test } from 'vitest';
 import { parse } from 'yaml';
 import { NO_DELETION_PROTECTION } from '../../harness/installations/auto-protected.ts';
@@ -10,7 +10,6 @@ import {
   getNamespacePath,
   listDataPaths,
   POLL,
-  SETUPS,
   withTitles,
   type Setup,
 } from '../../harness/installations/data-only-cluster.ts';
@@ -18,8 +17,9 @@ import { waitUntilGone } from '../../harness/kubernetes/gone.ts';
 import { readEarlierFile } from '../../harness/programs/earlier-program.ts';
 import { RELEASES } from '../../harness/programs/releases.ts';
 import type { HelmEtcd } from '../../harness/workloads/helm-etcd.ts';
+import { ALL_SETUPS, awaitMetrics, installAndSettle } from './setups.ts';
 
-const CASES = withTitles(SETUPS);
+const CASES = withTitles(ALL_SETUPS);
 const SAYS_KEPT = /keeps (only the data|data-etcd-0)/;
 const CRD = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/etcdguards.etcd-guard.io';
 const IN_POD = 'kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard';
@@ -63,7 +63,7 @@ describe('with the CRD of 0.10.0, which rejects a record without member', () => 
 
   test('nothing is kept, and nothing says otherwise', async ({ expect }) => {
     await replaceSchema(await readEarlierFile('deploy/webhook/10-crd.yaml', RELEASES['0.10.0']));
-    etcd = await cluster.install({ barrier: 'a password', replicas: 1 });
+    etcd = await cluster.install({ barrier: 'a password and TLS', replicas: 1 });
     await expect.poll(() => readEvents(etcd), POLL).toContain('NeedsSecrets');
     await expect.poll(() => cluster.guard.log, POLL).toMatch(/member: Required value/);
 
@@ -80,7 +80,7 @@ describe('with the CRD of 0.10.0, which rejects a record without member', () => 
 
 describe('mode=audit', () => {
   beforeAll(async () => {
-    await Promise.all(SETUPS.map(async (setup) => etcds.set(setup, await cluster.installProtected(setup))));
+    await Promise.all(ALL_SETUPS.map(async (setup) => etcds.set(setup, await installAndSettle(cluster, setup))));
     await cluster.guard.install('mode=audit');
   });
 
@@ -109,13 +109,28 @@ describe('autoProtect.deletionProtection=false', () => {
     await waitUntilGone(cluster, getGuardPath(etcd), POLL.timeout);
   });
 
-  test.concurrent.for(['a password', 'client certificates'] as const)(
+  test.concurrent.for(['a password and TLS', 'client certificates'] as const)(
     'gives a new etcd cluster with %s no EtcdGuard',
     async (barrier, { expect }) => {
       const etcd = await cluster.install({ barrier, replicas: 1 });
       await expect.poll(() => readEvents(etcd), POLL).toMatch(/NeedsSecrets .* This etcd is not protected/);
       expect(await cluster.kubectl(etcd, 'get etcdguards -o name')).toBe('');
       expect(await cluster.judgeData(etcd)).toEqual([ALLOWED, ALLOWED]);
+    },
+  );
+
+  test.concurrent.for<Setup>([
+    { barrier: 'a password', replicas: 3 },
+    { barrier: 'client certificates', replicas: 3, metricsUrl: true },
+  ])(
+    'protects the leader of a new etcd cluster with $barrier by its metrics, and not its data',
+    async (setup, { expect }) => {
+      const etcd = await cluster.install(setup);
+      await awaitMetrics(cluster, etcd);
+      const judgePods = () =>
+        Promise.all(etcd.pods.map((pod) => cluster.judge(`${getNamespacePath(etcd)}/pods/${pod}`)));
+      await expect.poll(judgePods, POLL).toContainEqual(expect.stringContaining('Reason: LeaderProtected'));
+      expect(await cluster.judgeData(etcd)).toEqual(listDataPaths(etcd).map(() => ALLOWED));
     },
   );
 });
