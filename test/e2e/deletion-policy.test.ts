@@ -145,8 +145,8 @@ function breakGlass(reason: string, end?: string): Setup {
   return { claim: { annotations } };
 }
 
-function withCondition(type: string, reason: string): Fields {
-  return { conditions: [{ type, status: 'False', reason, message: '', lastTransitionTime: LAST_CHECK }] };
+function withCondition(type: string, reason: string, status = 'False'): Fields {
+  return { conditions: [{ type, status, reason, message: '', lastTransitionTime: LAST_CHECK }] };
 }
 
 const HEALTHY: Reported = { isHealthy: true, raftIndex: 7 };
@@ -322,9 +322,10 @@ describe('the deletion protection policy, for a PVC whose record has no member',
   const LOST: Setup = { ...IN_USE, phase: 'Lost' };
   const OF_POD = { ownerReferences: [{ apiVersion: 'v1', kind: 'Pod', name: 'etcd-0', uid: 'scaled-away' }] };
   const PASSES = /^$/;
-  const NOT_SPARE = /no credentials for this etcd cluster\. .*no Ready pod uses it.* retry for a minute.* Reason: Del/;
+  const NOT_SPARE =
+    /no credentials that work for this etcd cluster\. .*no Ready pod uses it.* retry for a minute.* Reason: Del/;
   const NO_SCALE_DOWN =
-    /no credentials for this etcd cluster\. The garbage collector .* after a scale-down.* Reason: Del/;
+    /no credentials that work for this etcd cluster\. The garbage collector .* after a scale-down.* Reason: Del/;
   const NEVER_ANSWERED = /member has never answered it\. .* Reason: DeletionProtected/;
 
   test.each<[string, Setup, user: RegExp, collector: RegExp]>([
@@ -370,6 +371,53 @@ describe('the deletion protection policy, for a PVC whose record has no member',
     await expect.poll(() => listRefused(etcd), POLL).toEqual(kinds);
   });
 });
+
+const METRICS_ANSWER = withCondition('MetricsReachable', 'MetricsAnswer', 'True');
+const byMetrics = (setup: Setup, status = METRICS_ANSWER): Setup => ({
+  ...setup,
+  status: { ...setup.status, ...status },
+});
+/** The PVC of an etcd cluster that etcd-guard has only ever asked by its metrics. */
+const ALWAYS_BY_METRICS = byMetrics(withVoters([{ ...HEALTHY, record: NO_MEMBER }]));
+/** The PVC of an etcd cluster whose authentication was turned on later. */
+const LATER_BY_METRICS = byMetrics(withVoters([HEALTHY]), { ...METRICS_ANSWER, quorumSeenTime: LAST_CHECK });
+
+describe(
+  'the deletion protection policy, for a PVC of an etcd that is asked by its metrics',
+  { timeout: 120_000 },
+  () => {
+    const NO_CREDENTIALS = /no credentials that work for this etcd cluster\. To let etcd-guard ask etcd.* Reason: Del/;
+    const ONE_DOWN = withVoters([DOWN, HEALTHY, HEALTHY]);
+
+    test.each<[string, Setup, Fields?]>([
+      ['with "etcd" in its name', withVoters([HEALTHY, HEALTHY, HEALTHY], { name: 'data-etcd-0' })],
+      ['of a member that is down', ONE_DOWN],
+      ['of a removed member', withVoters([{ ...DOWN, record: { removed: true } }, HEALTHY, HEALTHY])],
+      ['while the metrics are silent', ONE_DOWN, withCondition('MetricsReachable', 'MetricsSilent')],
+    ])('keeps one %s, although the same leader would release it without the metrics', async (_what, setup, status?) => {
+      const [withClient, withMetrics] = [await createEtcd(setup), await createEtcd(byMetrics(setup, status))];
+      await settle();
+      expect(await tryDelete(withClient.claim)).toBe('');
+      expect(await tryDelete(withMetrics.claim)).toMatch(NO_CREDENTIALS);
+      expect(await tryDeleteAs(GARBAGE_COLLECTOR, withMetrics.claim)).toMatch(NO_CREDENTIALS);
+    });
+
+    test.each<[string, Setup, RegExp]>([
+      ['with break-glass', byMetrics(withVoters([HEALTHY], breakGlass('x').claim)), /^$/],
+      ['that is Lost', { ...LATER_BY_METRICS, phase: 'Lost' }, /^$/],
+      ['whose record has no member', ALWAYS_BY_METRICS, /no credentials that work .*no Ready pod uses it/],
+      [
+        'whose record has no member, and is spare',
+        { ...ALWAYS_BY_METRICS, record: { ...NO_MEMBER, spare: true } },
+        /^$/,
+      ],
+    ])('decides about one %s as it does without the metrics', async (_what, setup, answer) => {
+      const etcd = await createEtcd(setup);
+      await settle();
+      expect(await tryDelete(etcd.claim)).toMatch(answer);
+    });
+  },
+);
 
 describe('the deletion protection policy, while etcd-guard is not running', { timeout: 120_000 }, () => {
   const LEADS = { leader: 'etcd-0' };
@@ -533,6 +581,10 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     ['a PVC of an etcd without a quorum', { status: withCondition('Reachable', 'NoAgreedMemberList') }, 'claim', true],
     ['a PVC of a stopped etcd', { status: withCondition('Reachable', 'NoPodSelected') }, 'claim', false],
     ['a PVC of an etcd without credentials', IN_USE, 'claim', false],
+    ['a PVC of an etcd that was only ever asked by its metrics', ALWAYS_BY_METRICS, 'claim', false],
+    // The webhook of the PVC needs the etcd client, and denies what it can't check once a quorum was seen.
+    ['a PVC of an etcd that is asked by its metrics since it got a password', LATER_BY_METRICS, 'claim', true],
+    ['the namespace of that etcd', LATER_BY_METRICS, 'namespace', false],
     ['the namespace of a running etcd', withVoters([HEALTHY]), 'namespace', false],
   ])('for %s, prints a command whose suspension of the EtcdGuard is $3', async (_what, setup, kind, isSuspended) => {
     const etcd = await createEtcd(setup);
@@ -624,7 +676,9 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
       .poll(readWarnings, POLL)
       .toEqual([
         expect.stringMatching(/^Warning: .*would deny this request \(DeletionProtected\): .* shop-\d+\/etcd\.$/),
-        expect.stringMatching(/^Warning: .*would deny .* because it has no credentials for this etcd cluster\.$/),
+        expect.stringMatching(
+          /^Warning: .*would deny .* because it has no credentials that work for this etcd cluster\.$/,
+        ),
       ]);
     for (const etcd of etcds) await expectRefused(etcd, []);
   });
