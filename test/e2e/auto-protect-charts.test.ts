@@ -170,8 +170,17 @@ async function followAdvice({ namespace }: TemplatedEtcd, message: string): Prom
   await runInShell(script, { env });
 }
 
+/** Waits until the EtcdGuard has logged in, and no longer needs the metrics. */
+async function waitForLogin(release: TemplatedEtcd): Promise<void> {
+  await expect.poll(() => readCondition(release, 'MetricsReachable'), POLL).toBeNull();
+  await waitForGuard(release, { spec: { members: { auth: {} } }, status: { health: '3/3' } });
+  await expect.poll(() => readCondition(release, 'Authenticated'), POLL).toBeNull();
+}
+
 describe('authentication that was turned on by hand', { timeout: 300_000 }, () => {
-  test('is reported at once, and the denial’s advice lets the rollout to an etcd that requires it finish', async () => {
+  const ADVICE = /Next: .*spec\.members\.auth.* Role /;
+
+  test('is reported at once, and the rollout to an etcd that requires it finishes by the metrics', async () => {
     const release = await prepare('authenticated');
     await release.apply({ replicas: 3 });
     await waitForGuard(release, { status: { health: '3/3' } });
@@ -179,11 +188,29 @@ describe('authentication that was turned on by hand', { timeout: 300_000 }, () =
     await expect.poll(() => readCondition(release, 'Authenticated'), POLL).toContain('spec.members.auth');
 
     await release.apply({ replicas: 3, binaries: await findLoginEtcd() });
-    await expect.poll(() => tryDelete(release, 'etcd-1'), POLL).toMatch(/Next: .*spec\.members\.auth.* Role /);
+    await waitForRollout(release, 3);
+    expect(await readCondition(release, 'MetricsReachable')).toContain("by etcd's metrics");
+    expect(await readCondition(release, 'Authenticated')).toMatch(ADVICE);
+  });
+
+  test('stops that rollout under a user’s EtcdGuard, until the denial’s advice is followed', async () => {
+    const release = await prepare('own-guard');
+    await cluster.api.apply({
+      apiVersion: 'etcd-guard.io/v1alpha1',
+      kind: 'EtcdGuard',
+      metadata: { name: 'etcd', namespace: release.namespace },
+      spec: { selector: { matchLabels: { app: 'etcd' } } },
+    });
+    await release.apply({ replicas: 3 });
+    await waitForGuard(release, { status: { health: '3/3' } });
+    await enableAuthentication(release);
+    await expect.poll(() => readCondition(release, 'Authenticated'), POLL).toContain('spec.members.auth');
+
+    await release.apply({ replicas: 3, binaries: await findLoginEtcd() });
+    await expect.poll(() => tryDelete(release, 'etcd-1'), POLL).toMatch(ADVICE);
     await followAdvice(release, await tryDelete(release, 'etcd-1'));
     await waitForRollout(release, 3);
-    await waitForGuard(release, { spec: { members: { auth: {} } }, status: { health: '3/3' } });
-    expect(await readCondition(release, 'Authenticated')).toBeNull();
+    await waitForLogin(release);
   });
 
   test('gets the same advice if every member requires it, and not autoProtect.secrets', async () => {
@@ -191,14 +218,14 @@ describe('authentication that was turned on by hand', { timeout: 300_000 }, () =
     await release.apply({ replicas: 3, binaries: await findLoginEtcd() });
     await waitForGuard(release, { status: { health: '3/3' } });
     await enableAuthentication(release);
-    await waitForGuard(release, { status: { health: '0/3' } });
+    await expect.poll(() => readCondition(release, 'MetricsReachable'), POLL).toContain("by etcd's metrics");
 
-    const denial = await tryDelete(release, 'etcd-1');
-    expect(denial).toMatch(/Next: .*spec\.members\.auth.* Role /);
+    const advice = (await readCondition(release, 'Authenticated')) ?? '';
+    expect(advice).toMatch(ADVICE);
     const events = await cluster.api.kubectl('get', 'events', '-n', release.namespace);
     const status = await cluster.api.admin.requestText('GET', getGuardPath(release));
-    expect([denial, events.stdout, status].join()).not.toContain('autoProtect.secrets');
-    await followAdvice(release, denial);
-    await waitForGuard(release, { status: { health: '3/3' } });
+    expect([events.stdout, status].join()).not.toContain('autoProtect.secrets');
+    await followAdvice(release, advice);
+    await waitForLogin(release);
   });
 });

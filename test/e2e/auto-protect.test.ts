@@ -23,7 +23,9 @@ const shapeSchema = z.object({
   settings: z.looseObject({}).optional(),
 });
 const SHAPES = await readFile(new URL('../fixtures/installations.yaml', import.meta.url), 'utf8');
-const WITH_SECRETS = ['password', 'config-file', 'script'];
+/** These have no plain listener for their metrics. */
+const WITH_CERTIFICATES = ['config-file', 'script'];
+const WITH_SECRETS = ['password', ...WITH_CERTIFICATES];
 
 let cluster: AutoProtected;
 let admin: KubeClient;
@@ -152,13 +154,24 @@ describe('helm install without values', { timeout: 180_000 }, () => {
     expect(await admin.requestText('GET', `${getGuardsPath('flags')}/etcd`)).toContain(
       '"manager":"etcd-guard-auto-protect"',
     );
-    for (const shape of WITH_SECRETS) {
+    for (const shape of WITH_CERTIFICATES) {
       expect(await listEvents(shape, 'NeedsSecrets')).toContain(`init etcd -n ${shape} | kubectl apply -f -`);
       expect(await cluster.readMetrics()).toContain(
         `etcdguard_unguarded_pods{namespace="${shape}",reason="NeedsSecrets"} 1`,
       );
       expect((await admin.get(`/api/v1/namespaces/${shape}`)).metadata.labels).not.toHaveProperty([PROTECT]);
     }
+  });
+
+  test('protects an etcd with a password by its metrics, although it has no PVC to keep', async () => {
+    await listEvents('password', 'AutoProtected');
+    const { status } = await admin.get(`${getGuardsPath('password')}/etcd`);
+    expect(status).toMatchObject({ leader: 'etcd-0', health: '1/1' });
+    expect(status?.['conditions']).toContainEqual(
+      expect.objectContaining({ type: 'MetricsReachable', status: 'True' }),
+    );
+    expect((await admin.get('/api/v1/namespaces/password')).metadata.labels).toHaveProperty([PROTECT], 'auto');
+    expect(await cluster.readMetrics()).not.toMatch(/^etcdguard_unguarded_pods{namespace="password".*} [1-9]/m);
   });
 
   test('blocks deleting etcd pods while etcd-guard is down, unless failurePolicy=Ignore', async () => {
@@ -186,7 +199,8 @@ describe('helm install without values', { timeout: 180_000 }, () => {
     const place = '/api/v1/namespaces/password/secrets';
     await admin.create(place, { metadata: { name: 'next' }, stringData: secrets['root'] });
     await admin.delete(`${place}/root`);
-    await admin.patch(guard, { spec: { policy: { quorum: 'Enforce' } } });
+    const edited = await admin.patch(guard, { spec: { policy: { quorum: 'Enforce' } } });
+    const { generation } = z.object({ generation: z.number() }).parse(edited.metadata);
     const env = [{ name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name: 'next' } } }];
     await admin.merge(getStatefulSetPath('password'), {
       spec: { template: { spec: { containers: [{ name: 'etcd', env }] } } },
@@ -195,7 +209,7 @@ describe('helm install without values', { timeout: 180_000 }, () => {
       .poll(() => admin.get(guard), { timeout: PATIENT.timeoutMs })
       .toMatchObject({
         spec: { members: { auth: { password: { name: 'next' } } }, policy: { quorum: 'Enforce' } },
-        status: { observedGeneration: 3, health: '1/1' },
+        status: { observedGeneration: generation + 1, health: '1/1' },
       });
   });
 

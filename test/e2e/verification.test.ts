@@ -21,7 +21,11 @@ async function startEtcd(members: number, options: EtcdClusterOptions = {}): Pro
 /** Creates a StatefulSet that is configured by variables, as Bitnami's chart does it. */
 async function install(namespace: string, etcd: EtcdCluster, variables: readonly object[] = []): Promise<void> {
   const labels = { 'app.kubernetes.io/name': 'etcd', 'app.kubernetes.io/component': 'etcd' };
-  const env = [{ name: 'ETCD_LISTEN_CLIENT_URLS', value: `http://0.0.0.0:${etcd.members[0]?.port}` }, ...variables];
+  const scheme = etcd === locked ? 'https' : 'http';
+  const env = [
+    { name: 'ETCD_LISTEN_CLIENT_URLS', value: `${scheme}://0.0.0.0:${etcd.members[0]?.port}` },
+    ...variables,
+  ];
   const template = { metadata: { labels }, spec: { containers: [{ name: 'etcd', image: 'bitnami/etcd:3.5', env }] } };
   const spec = { replicas: etcd.members.length, serviceName: 'etcd', selector: { matchLabels: labels }, template };
   await cluster.api.admin.create('/api/v1/namespaces', { metadata: { name: namespace } });
@@ -43,9 +47,13 @@ async function kubectl(command: string): Promise<string> {
 beforeAll(async () => {
   cluster = await AutoProtected.start(inject('program'), { controllers: ['clusterrole-aggregation'] });
   await cluster.install('mode=audit');
-  [open, locked] = await Promise.all([startEtcd(3), startEtcd(1, { auth: { username: 'root', password: PASSWORD } })]);
+  // With TLS on its only listener, etcd-guard can't read this etcd's metrics either.
+  [open, locked] = await Promise.all([
+    startEtcd(3),
+    startEtcd(1, { selfSigned: true, auth: { username: 'root', password: PASSWORD } }),
+  ]);
   const password = { name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name: 'etcd', key: 'password' } } };
-  await install('locked', locked, [password]);
+  await install('locked', locked, [password, { name: 'ETCD_AUTO_TLS', value: 'true' }]);
   await kubectl(`create secret generic etcd -n locked --from-literal=password=${PASSWORD}`);
   await kubectl('create rolebinding viewer -n locked --clusterrole=view --user=viewer');
 }, 240_000);
@@ -56,7 +64,7 @@ afterAll(async () => {
 });
 
 describe('etcd-guard status', { timeout: 180_000 }, () => {
-  test("lists an etcd that requires a password, with etcd-guard's own permissions and no EtcdGuard", async () => {
+  test("lists an etcd that requires a password and TLS, with etcd-guard's own permissions and no EtcdGuard", async () => {
     await expect.poll(() => readOutput(GUARD_USER, '-A'), POLL).toMatch(SKIPPED_ROW);
     expect(await runStatus(GUARD_USER, '-A')).toStrictEqual({
       exitCode: 0,

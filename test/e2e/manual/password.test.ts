@@ -12,6 +12,7 @@ import { findLoginEtcd } from '../../harness/programs/login-etcd.ts';
 const MINUTES_MS = 400_000;
 const POLL = { timeout: 90_000, interval: 1_000 };
 const PASSWORD = 'sesame';
+const BY_METRICS = /^default\/etcd: .* by etcd's metrics\. /m;
 const VALUES = { CHART: 'deploy/chart', NAME: 'etcd', NS: 'default', REGISTRY: 'registry.example.com' };
 
 let cluster: UnprotectedCluster;
@@ -49,14 +50,17 @@ afterAll(async () => {
 const readStatus = () => checkout.paste(readBlock('docs/reference/etcdguard.md:check-password'));
 
 describe('"Add a password" of docs/reference/etcdguard.md, in sequence', { timeout: MINUTES_MS }, () => {
-  test('the default installation keeps only the data', async () => {
+  test("the default installation protects the leader by etcd's metrics, and says what credentials would add", async () => {
     await checkout.paste(readBlock('docs/install/installation.md:install', VALUES));
-    await expect.poll(readStatus, POLL).toMatch(/^default\/etcd: .* keeps only the data, /m);
+    await expect.poll(readStatus, POLL).toMatch(BY_METRICS);
+    await cluster.waitForProtection('denied');
+    expect((await readStatus()).match(/Credentials would add/g)).toHaveLength(1);
   });
 
-  test('the chart value protects the leader and the PVCs', async () => {
+  test('with the chart value, etcd-guard logs in, and protects the leader and the PVCs', async () => {
     const setting = readInlineCode('docs/reference/etcdguard.md', 'autoProtect.secrets');
     await checkout.paste(readBlock('docs/install/installation.md:set-value', VALUES).replace('KEY=VALUE', setting));
+    await expect.poll(readStatus, POLL).not.toMatch(BY_METRICS);
     await expect.poll(readStatus, POLL).toMatch(/^default\/etcd +etcd-0 +3\/3 /m);
     await cluster.waitForProtection('denied');
     await expect
