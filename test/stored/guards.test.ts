@@ -32,11 +32,17 @@ function load(release: string, guard: StoredObject): FakeKubernetes {
 }
 
 /** Runs the status reconciler while no member responds, so that it can learn nothing again. */
-async function reconcileStatus(api: FakeKubernetes): Promise<void> {
-  const pods = ['etcd-0', 'etcd-1', 'etcd-2'];
+async function reconcileStatus(api: FakeKubernetes, name = 'etcd'): Promise<void> {
+  const pods = [0, 1, 2].map((ordinal) => `${name}-${ordinal}`);
   const etcd = new FakeEtcd(pods);
   for (const pod of pods) etcd.stop(pod);
-  const reader = new ClusterReader({ api, connect: () => etcd, nowMs: () => Date.now(), onView: () => undefined });
+  const reader = new ClusterReader({
+    api,
+    connect: () => etcd,
+    askByMetrics: () => etcd,
+    nowMs: () => Date.now(),
+    onView: () => undefined,
+  });
   const guards = watchGuards(api, {
     onChanged: (guard, before) => reconciler.onGuardChanged(guard, before),
     onDeleted: () => undefined,
@@ -111,6 +117,26 @@ describe.each(GUARDS.filter(({ name }) => name === 'locked'))(
       const written = toRecord(guard['status']);
       expect(written['lastCheckTime']).not.toBe(stored['lastCheckTime']);
       expect([getEtcdAccess(guard), pickLasting(written)]).toEqual(['none', pickLasting(stored)]);
+    });
+  },
+);
+
+describe.each(GUARDS.filter(({ name }) => name === 'by-metrics'))(
+  'the EtcdGuard of $release that is asked by metrics',
+  ({ release, name, object }) => {
+    test('is opened with that access', () => {
+      expect(getEtcdAccess(object)).toBe('metrics');
+    });
+
+    test('keeps that access, its count of voters and its records when its status is written while etcd is down', async () => {
+      const api = load(release, object);
+      await reconcileStatus(api, name);
+      const guard = api.at('EtcdGuard', name);
+      const [stored, written] = [toRecord(object['status']), toRecord(guard['status'])];
+      expect(written['leader']).toBeUndefined();
+      expect(guard).toMatchObject({ metadata: object.metadata, spec: object['spec'] });
+      expect([getEtcdAccess(guard), written['expectedVoters']]).toEqual(['metrics', 3]);
+      expect(pickLasting(written)).toEqual(pickLasting(stored));
     });
   },
 );
