@@ -88,6 +88,8 @@ export interface EtcdCluster {
 
 /** What Kubernetes knows of a cluster that etcd's metrics lack. */
 export interface MetricsHints {
+  /** All pods of the cluster. A round may skip some of them. */
+  readonly pods: readonly string[];
   /** The pod in which each member last ran. */
   readonly lastPods: ReadonlyMap<MemberId, string>;
   /** Returns how many members the cluster should have. Never rejects. */

@@ -151,7 +151,7 @@ export const METRICS = {
     name: 'etcdguard_in_force',
     type: 'gauge',
     summary:
-      '0 while the EtcdGuard allows deletions that it cannot verify, because it has never seen a quorum of its etcd cluster (policy.unknown AllowUntilSeen), else 1.',
+      '0 while the EtcdGuard allows deletions that it cannot verify, because it has never seen a quorum of its etcd cluster (policy.unknown AllowUntilSeen) or keeps only the data, else 1.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
@@ -211,7 +211,8 @@ export const METRICS = {
     type: 'gauge',
     summary:
       '1 if etcd had this alarm when last asked, for any member, even a removed one, else 0. etcd refuses writes until the alarm is disarmed.',
-    absent: 'Absent while no quorum gives a member list, and until the cluster has been checked.',
+    absent:
+      'Absent while no quorum gives a member list, while etcd is checked by its metrics, and until the cluster has been checked.',
     labels: { ...GUARD_LABELS, alarm: ['NOSPACE', 'CORRUPT'] },
     exportedBy: STATUS_REPLICA,
   },

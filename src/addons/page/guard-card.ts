@@ -193,14 +193,16 @@ function renderVerdictCell({ verdict, name }: PodRow, observation: Observation):
   if (verdict === null) return html`<span class="lag">No pod is known that could be deleted.</span>`;
   const { decision, reason, message } = verdict;
   const mode = getMode(observation);
+  const drainNote =
+    observation.guard.access === 'metrics'
+      ? ' kubectl drain may evict it, because etcd transfers leadership when it stops.'
+      : ' For kubectl drain, etcd-guard moves leadership away first, if it can.';
   const handsOffOnDrain =
     mode === 'enforce' &&
     reason === 'LeaderProtected' &&
     (policy.leader === 'HandOff' || policy.handOff.includes('Evictions'));
   return html`${renderVerdictBadge(decision, reason, mode)}
-    <p>
-      ${describeReason(verdict, observation)}${handsOffOnDrain && ' For kubectl drain, etcd-guard moves leadership away first, if it can.'}
-    </p>
+    <p>${describeReason(verdict, observation)}${handsOffOnDrain && drainNote}</p>
     <details>
       <summary>
         What the caller would read${mode === 'audit' && ' when enforcing'}<span class="hidden"> about ${name}</span>

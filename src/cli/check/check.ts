@@ -101,7 +101,9 @@ export function explainQuorum(pod: string, view: ClusterView | null): readonly s
 
 function describeLeader(view: ClusterView): string {
   const leader = view.members.find(({ id }) => isLeader(view, id));
-  if (leader !== undefined) return `${formatMemberName(leader)}, named by a quorum`;
+  // In their metrics, the followers say that they have a leader, but not which.
+  const evidence = view.fromMetrics === undefined ? 'named' : 'confirmed';
+  if (leader !== undefined) return `${formatMemberName(leader)}, ${evidence} by a quorum`;
   return view.leader.kind === 'leaderless'
     ? 'none; the voters that answer report none'
     : 'not confirmed; no quorum of voters agrees on one';

@@ -11,7 +11,8 @@ Waits until POD can be deleted, or is healthy, and reports on stderr why it is w
 waiting if the pod does not exist yet, or if the API server is unreachable.
 
 Examples:
-  # Restart one pod after another. The leader can be deleted only after a leadership transfer.
+  # Restart one pod after another. The leader can be deleted only after a leadership transfer,
+  # for which etcd-guard must be able to log in. Otherwise use kubectl rollout restart.
   for pod in etcd-0 etcd-1 etcd-2; do
     etcd-guard handoff $pod --yes &&
       etcd-guard wait $pod --for=deletable --timeout=5m &&

@@ -38,7 +38,8 @@ export function askByMetrics(client: MetricsClient, hints: MetricsHints): EtcdCl
       const leaderPods = all.flatMap(({ isLeader, pod }) => (isLeader ? pod : []));
       leaders = selectEndpoints(endpoints, leaderPods);
       const failures = [...readings].flatMap(([pod, one]) => (one.ok ? [] : { pod, failure: one.failure }));
-      const round = { all, size, silentPods: failures.map(({ pod }) => pod), lastPods: hints.lastPods };
+      const silentPods = hints.pods.filter((pod) => readings.get(pod)?.ok !== true);
+      const round = { all, size, silentPods, lastPods: hints.lastPods };
       return new Map<string, Answer>([
         ...all.map((member) => [member.pod, toStatusAnswer(member, round)] as const),
         ...failures.map(({ pod, failure }) => [pod, toFailedAnswer(failure, timeoutMs)] as const),

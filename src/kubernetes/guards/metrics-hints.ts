@@ -18,6 +18,7 @@ export function getMetricsHints({ guard, livePods, api, recentPodCount }: GuardW
   const { members = [] } = guard.status;
   const lastPods = members.flatMap(({ id, pod, name = pod }) => (id && name ? [[id, pod ?? name] as const] : []));
   return {
+    pods: livePods.map(({ name }) => name),
     lastPods: new Map(lastPods),
     async readSize(timeoutMs) {
       const replicas = await readReplicas(guard.namespace, livePods, api, timeoutMs);
