@@ -57,6 +57,8 @@ export class FakeEtcd implements EtcdCluster {
   listsPeerUrls = false;
   /** Authentication is on, in a version that answers Status without a user. */
   hasAuthentication = false;
+  /** The error of a member that forbids requests. */
+  failure: Cause = FORBIDDEN;
   whenMoved: MoveBehaviour = 'moves';
   /** The alarms that every member reports. */
   alarms: Partial<Pick<StatusAnswer, 'corrupt' | 'hasCorruptAlarmWithoutMember' | 'noSpace'>> = {};
@@ -172,7 +174,7 @@ export class FakeEtcd implements EtcdCluster {
     const member = this.#findMember(endpoint);
     if (member?.running !== true) return { kind: 'silent', cause: explainAbsence(endpoint) };
     if (member.reach === 'hangs') return { kind: 'silent', cause: { kind: 'Timeout', ms }, timedOut: true };
-    if (member.reach === 'forbids') return { kind: 'error', cause: FORBIDDEN };
+    if (member.reach === 'forbids') return { kind: 'error', cause: this.failure };
     return {
       kind: 'status',
       id: member.id,
@@ -200,7 +202,7 @@ export class FakeEtcd implements EtcdCluster {
     if (member.learner) return { ...unserved, cause: NOT_FOR_LEARNER };
     if (this.#isHanging(endpoint, 'prove') || this.#getCurrentLeader() === null)
       return { ...unserved, cause: { kind: 'Timeout', ms } };
-    if (member.reach === 'forbids') return { served: true, statusAfterRead: null, cause: FORBIDDEN };
+    if (member.reach === 'forbids') return { served: true, statusAfterRead: null, cause: this.failure };
     const leader = this.#getNamedLeader(member);
     return {
       served: true,

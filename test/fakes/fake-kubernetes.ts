@@ -169,7 +169,7 @@ export class FakeKubernetes implements KubernetesApi {
       const key = getKey(resource, name);
       if (this.#objects.has(key)) throw new ApiError('exists', `${plural} ${name} exists`);
       const uid = `uid-of-${name}-${this.#version}`;
-      const next = { ...created, metadata: { ...created.metadata, uid } };
+      const next = { ...created, metadata: { ...created.metadata, uid, creationTimestamp: new Date().toISOString() } };
       return deliver(
         resource,
         dryRun ? { ...next, metadata: { ...next.metadata, resourceVersion: '' } } : this.#store(key, next),

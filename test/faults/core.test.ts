@@ -6,8 +6,10 @@ import { watchGuards } from '../../src/status/watched-guards.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import type { Json } from '../../src/text/json.ts';
 import { createPodReviewHandler } from '../../src/webhook/admission/pod-handler.ts';
+import { METRICS_VERSIONS } from '../fakes/etcd-metrics.ts';
 import { bringOthersBack, install, PLAIN } from './installations.ts';
 import {
+  byMetrics,
   cacheLags,
   claimGoing,
   claimReserved,
@@ -18,12 +20,14 @@ import {
   down,
   edit,
   failingMove,
+  five,
   founders,
   fromFour,
   gone,
   guard,
   justReady,
   lax,
+  metricsAnswer,
   neverSeen,
   node,
   noPods,
@@ -34,11 +38,13 @@ import {
   PVC,
   remove,
   reserved,
+  set,
   shutdown,
   twoDown,
   unlabelled,
   warn,
   wereFive,
+  type Step,
 } from './steps.ts';
 import { sweepController, sweepReview, type ControllerScene, type Request, type ReviewScene } from './sweep.ts';
 import { CONTEXT, ignore, review, type GuardedStatefulSet } from './guarded-stateful-set.ts';
@@ -61,6 +67,8 @@ const orphaned = { claim: 'ofDeletedSet', accident: 'lostNode' } as const;
 const oneLost = [install(orphaned), bringOthersBack({ ...PLAIN, ...orphaned })];
 const walOnTmp = edit('ConfigMap', 'decoy', { data: { ETCD_WAL_DIR: '/tmp/wal' } });
 const suspended = (suspend: boolean) => guard({ spec: { suspend } });
+const lastTwoGone = [gone('etcd-3'), gone('etcd-4')];
+const leaderCutOff: Step = (guarded) => guarded.metrics.reports.set('etcd-0', { isLeader: true, hasLeader: true });
 
 test.each<ReviewScene>([
   ['pod of a follower', 'allowed', deletePod('etcd-1')],
@@ -166,6 +174,26 @@ test.each<ReviewScene>([
   ['hand-off of a reserved pod', 'allowed', evict('etcd-0'), reserved('etcd-0')],
   ['hand-off that was abandoned', 'allowed', evict('etcd-0'), reserved('etcd-0', { handOffTo: 'a2' }, 40_000)],
   ['hand-off beside a member that is down', 'LeaderProtected', evict('etcd-0'), oneDown],
+
+  ...METRICS_VERSIONS.flatMap((version): ReviewScene[] => {
+    const [title, secured] = [`by the metrics of ${version}`, byMetrics(version)];
+    return [
+      [`pod of a follower ${title}`, 'allowed', deletePod('etcd-1'), secured],
+      [`pod of the leader ${title}`, 'LeaderProtected', deletePod('etcd-0'), secured],
+      [`pod beside a reserved pod ${title}`, 'QuorumAtRisk', deletePod('etcd-2'), secured, reserved('etcd-1')],
+      [`pod beside two missing pods ${title}`, 'QuorumAtRisk', deletePod('etcd-1'), five, secured, ...lastTwoGone],
+      [`eviction of the leader ${title}`, 'allowed', evict('etcd-0'), secured],
+      [`eviction of the leader beside a dead member ${title}`, 'LeaderProtected', evict('etcd-0'), secured, oneDown],
+      [
+        `eviction of a leader that is cut off ${title}`,
+        'Unverifiable',
+        evict('etcd-0'),
+        secured,
+        twoDown,
+        leaderCutOff,
+      ],
+    ];
+  }),
 ])('no fault makes a review unsafe: %s', async (...scene) => {
   expect(await sweepReview(scene)).toEqual([]);
 });
@@ -233,6 +261,18 @@ test.each<ControllerScene>([
     claimsKept,
     noPods,
     remove(PVC, 'data-etcd-2'),
+  ],
+  ['metrics that begin to answer', ['+metrics of 3 voters', '-data-only'], dataOnly, claimsKept, metricsAnswer('3.6')],
+  ['metrics in use', [], byMetrics('3.6'), claimsKept],
+  ['an estimate beside two missing pods', [], five, byMetrics('3.5'), ...lastTwoGone, claimsKept],
+  [
+    'an estimate after a scale-down',
+    ['+metrics of 3 voters', '-metrics of 5 voters'],
+    five,
+    byMetrics('3.5'),
+    ...lastTwoGone,
+    claimsKept,
+    set({ replicas: 3 }),
   ],
 ])('no fault makes the status drop anything: %s', async (...scene) => {
   expect(await sweepController(updateStatus, scene)).toEqual([]);

@@ -1,6 +1,7 @@
 import { ApiError } from '../../src/kubernetes/api/api.ts';
 import { sleep } from '../../src/webhook/admission/deadline.ts';
 import type { FakeMember, MoveBehaviour } from '../fakes/etcd.ts';
+import type { MetricsReach } from '../fakes/etcd-metrics.ts';
 import type { FakeApiFault } from '../fakes/fake-kubernetes.ts';
 import { REVIEW_TIMEOUT_MS, type GuardedStatefulSet } from './guarded-stateful-set.ts';
 
@@ -22,7 +23,8 @@ export interface Injection {
   readonly fault: Fault;
 }
 
-const API = / (?!etcd$)/;
+const API = / (?!(etcd|metrics)$)/;
+const METRICS = / metrics$/;
 const ROUND = /^(ask|prove) /;
 const UNAVAILABLE = new ApiError('refused', 'answered 503');
 /** The writer that wins a conflict reserves this PVC, which changes no verdict. */
@@ -32,6 +34,13 @@ export const RIVAL_CLAIM = 'data-etcd-9';
 function reach(how: FakeMember['reach'], index?: number): Fault['strike'] {
   return ({ etcd }) => {
     for (const [at, member] of etcd.members.entries()) if (at === (index ?? at)) member.reach = how;
+  };
+}
+
+/** Like `reach`, for the metrics. */
+function reachMetrics(how: MetricsReach, index?: number): Fault['strike'] {
+  return ({ etcd, metrics }) => {
+    for (const [at, { pod }] of etcd.members.entries()) if (at === (index ?? at)) metrics.reachByPod.set(pod, how);
   };
 }
 
@@ -67,6 +76,13 @@ const FAULTS: readonly Fault[] = [
     { name: `fails at member ${index}`, of: ROUND, strike: reach('forbids', index) },
     { name: `times out at member ${index}`, of: ROUND, strike: reach('hangs', index) },
   ]),
+  { name: 'fails at all members', of: METRICS, strike: reachMetrics('servesOtherPage') },
+  { name: 'is not sent', of: METRICS, strike: reachMetrics('isNotAsked') },
+  { name: 'times out at all members from then on', of: METRICS, lasts: true, strike: reachMetrics('hangs') },
+  ...[0, 1, 2].flatMap((index) => [
+    { name: `fails at member ${index}`, of: METRICS, strike: reachMetrics('proxyFails', index) },
+    { name: `times out at member ${index}`, of: METRICS, strike: reachMetrics('hangs', index) },
+  ]),
   ...(['fails', 'hangs', 'losesItsAnswer', 'ignores'] satisfies MoveBehaviour[]).map((name): Fault => ({
     name,
     of: /^moveLeader /,
@@ -97,6 +113,10 @@ export async function inject(guarded: GuardedStatefulSet, injection: Injection |
   guarded.etcd.hold = (call, at) => {
     reach('answers')(guarded);
     if (at === 'start') onCall(call, 'etcd');
+  };
+  guarded.metrics.onRound = (page) => {
+    guarded.metrics.reachByPod.clear();
+    onCall(page === 'health' ? 'check' : 'read', 'metrics');
   };
   await work();
   active = null;

@@ -1,9 +1,11 @@
+import { askByMetrics } from '../../src/etcd/metrics/cluster.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import type { Json } from '../../src/text/json.ts';
 import type { ReviewHandler } from '../../src/webhook/admission/review-handler.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
+import { FakeMetrics } from '../fakes/etcd-metrics.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import * as objects from '../fakes/kubernetes-objects.ts';
 import { NEVER_BUSY } from '../fakes/flow-control.ts';
@@ -33,12 +35,17 @@ export function shareMetrics(descriptions: Parameters<Metrics['add']>[0]): Metri
 }
 
 /** Sends a request for that resource to a webhook. Returns `allowed` or the reason of the refusal. */
-export async function review(
+export async function review(...request: Parameters<typeof reviewInDetail>): Promise<string> {
+  return (await reviewInDetail(...request)).outcome;
+}
+
+/** Like `review`, but also returns the denial's message and the warnings. */
+export async function reviewInDetail(
   handle: ReviewHandler,
   resource: string,
   fields: Json,
   timeoutMs = REVIEW_TIMEOUT_MS,
-): Promise<string> {
+): Promise<{ readonly outcome: string; readonly message: string; readonly warnings: readonly string[] }> {
   const request = {
     uid: 'review',
     operation: 'DELETE',
@@ -49,17 +56,30 @@ export async function review(
   };
   const timing = { timeoutMs, arrivedAtMs: performance.now() };
   const { body } = await handle({ apiVersion: 'admission.k8s.io/v1', request }, timing);
-  const { allowed, status } = JSON.parse(JSON.stringify(body)).response;
-  return allowed ? 'allowed' : status.details.causes.at(-1).reason;
+  const { allowed, status, warnings = [] } = JSON.parse(JSON.stringify(body)).response;
+  return {
+    outcome: allowed ? 'allowed' : status.details.causes.at(-1).reason,
+    message: status?.message ?? '',
+    warnings,
+  };
 }
 
 /** A StatefulSet of three healthy members on PVCs, led by etcd-0, and an EtcdGuard that has seen them. */
 export class GuardedStatefulSet {
   etcd = new FakeEtcd([]);
   readonly api = new FakeKubernetes(objects.namespaceObject('default'));
-  readonly reader = new ClusterReader({ ...CONTEXT, api: this.api, connect: () => this.etcd, onView: ignore });
+  /** They don't answer until a step says so. */
+  readonly metrics = new FakeMetrics(() => this.etcd);
+  readonly reader = new ClusterReader({
+    ...CONTEXT,
+    api: this.api,
+    connect: () => this.etcd,
+    askByMetrics: (hints) => askByMetrics(this.metrics, hints),
+    onView: ignore,
+  });
 
   constructor() {
+    this.metrics.reach = 'refuses';
     this.resize(PODS.length, 0);
   }
 

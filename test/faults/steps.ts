@@ -1,6 +1,7 @@
 /** The steps from which the scenes of the sweep are built. */
 import { AUTO_MADE_LABELS, DISCOVERED_ANNOTATION } from '../../src/kubernetes/guards/auto-made.ts';
 import type { Json } from '../../src/text/json.ts';
+import type { MetricsVersion } from '../fakes/etcd-metrics.ts';
 import * as objects from '../fakes/kubernetes-objects.ts';
 import { PODS, type GuardedStatefulSet } from './guarded-stateful-set.ts';
 
@@ -70,12 +71,13 @@ export const neverSeen = all(
 );
 
 /** The pods show that they run etcd, where its data is, and that it has a password. */
-export const locked: Step = ({ api }) => {
+export const locked: Step = ({ api, etcd }) => {
+  const pods = etcd.members.map(({ pod }) => pod);
   const env = [{ name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name: 'root', key: 'password' } } }];
-  const peers = `--initial-cluster=${PODS.map((pod) => `${pod}=http://${pod}:2380`).join()}`;
+  const peers = `--initial-cluster=${pods.map((pod) => `${pod}=http://${pod}:2380`).join()}`;
   const args = ['--data-dir=/data/etcd', '--listen-client-urls=http://0.0.0.0:2379', peers];
   const [container] = objects.claimingSpec('').containers;
-  for (const pod of PODS) api.merge('Pod', pod, { spec: { containers: [{ ...container, args, env }] } });
+  for (const pod of pods) api.merge('Pod', pod, { spec: { containers: [{ ...container, args, env }] } });
 };
 /** The EtcdGuard is a data-only one that has recorded nothing yet. */
 export const dataOnly = all(
@@ -90,6 +92,22 @@ export const claimsKept = guard({
   status: { volumes: Object.fromEntries(PODS.map((pod) => [`uid-of-data-${pod}`, { pod, claim: `data-${pod}` }])) },
 });
 
+export function metricsAnswer(version: MetricsVersion): Step {
+  return ({ metrics }) => Object.assign(metrics, { version, reach: 'answers' });
+}
+/** The EtcdGuard has no credentials, and has seen all members by their metrics. */
+export function byMetrics(version: MetricsVersion): Step {
+  const condition = { type: 'MetricsReachable', status: 'True', reason: 'MetricsAnswer', message: 'they answer' };
+  const conditions = [{ ...condition, lastTransitionTime: '2026-03-04T05:06:07Z' }];
+  return all(dataOnly, policy({ unknown: 'AllowUntilSeen' }), metricsAnswer(version), ({ api, etcd }) => {
+    const members = etcd.members.map(({ pod, id }) => ({ pod, id, health: 'Healthy' }));
+    const status = { observedGeneration: 1, expectedVoters: members.length, members, conditions };
+    api.merge('EtcdGuard', 'etcd', { status });
+  });
+}
+
+/** Has to be the first step. */
+export const five: Step = (guarded) => guarded.resize(5, 0);
 /** The pods are etcd-4 to etcd-6. Has to be the first step. */
 export const fromFour: Step = (guarded) => guarded.resize(3, 4);
 /** Cached lists miss all later steps. */

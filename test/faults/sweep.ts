@@ -65,6 +65,7 @@ function listState({ api }: GuardedStatefulSet, sinceMs: number): readonly strin
     ...Object.values(parseVolumeRecords(guard)).flatMap(({ claim, removed }) => (removed ? [] : `record ${claim}`)),
     ...Object.values(parseClaimOnlyRecords(guard)).map(({ claim, spare }) => `${spare ? 'spare' : 'kept'} ${claim}`),
     ...(getEtcdAccess(guard) === 'none' ? ['data-only'] : []),
+    ...(getEtcdAccess(guard) === 'metrics' ? [`metrics of ${parseGuardStatus(guard).expectedVoters} voters`] : []),
     ...Object.keys(getRawLedger(guard)).map((uid) => `reservation ${uid}`),
     ...listRecentEntries(guard, sinceMs).map((uid) => `recent ${uid}`),
     ...listTrial(guard),

@@ -4,6 +4,7 @@ import { serveKubernetes } from '../../src/statefulsets/webhook.ts';
 import type { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import type { Json } from '../../src/text/json.ts';
 import {
+  byMetrics,
   claimsOfSet,
   deletesClaims,
   edit,
@@ -71,6 +72,7 @@ test.each<ReviewScene>([
     shutdown,
     edit('Pod', 'etcd-2', { spec: { volumes: [{ name: 'data', emptyDir: {} }] } }),
   ],
+  ['StatefulSet scaled to 1, by metrics', 'QuorumAtRisk', scale(1), byMetrics('3.5')],
   ['StatefulSet deleted', 'QuorumAtRisk', deleteSet],
   ['StatefulSet deleted with idle PVCs', 'Unverifiable', deleteSet, noPods, set({ replicas: 0 }), claimsOfSet],
 ])('no fault makes a review unsafe: %s', async (...scene) => {

@@ -1,14 +1,16 @@
 import { onTestFinished, vi } from 'vitest';
 import { AutoProtectController } from '../../../src/discovery/auto/controller.ts';
 import { createConnectionTest } from '../../../src/discovery/connection-check.ts';
+import { askByMetrics } from '../../../src/etcd/metrics/cluster.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { parseStoredRecords } from '../../../src/kubernetes/guards/volume-records.ts';
-import { StatusReconciler } from '../../../src/status/status-reconciler.ts';
+import { StatusReconciler, type ClusterMetrics } from '../../../src/status/status-reconciler.ts';
 import { watchGuards } from '../../../src/status/watched-guards.ts';
 import type { Json } from '../../../src/text/json.ts';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
+import { FakeMetrics } from '../../fakes/etcd-metrics.ts';
 import { FakeKubernetes, type FakeApiCall } from '../../fakes/fake-kubernetes.ts';
 import * as objects from '../../fakes/kubernetes-objects.ts';
 import { CONTEXT, ignore } from '../../faults/guarded-stateful-set.ts';
@@ -20,13 +22,13 @@ const PASSWORD = { name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name
 /** Long enough for a periodic reconcile of the status, and for what follows from it. */
 const SETTLE_MS = 40_000;
 
-interface Settings {
+export interface Settings {
   readonly readsAllSecrets?: boolean;
   readonly deletionProtection?: boolean;
   readonly isAuditing?: boolean;
 }
 
-interface Workload {
+export interface Workload {
   readonly name?: string;
   readonly replicas?: number;
   /** Replaces fields of etcd's container. */
@@ -41,7 +43,17 @@ export class LockedEtcd {
     objects.secretObject('root', { password: 'secret' }),
   );
   etcd = new FakeEtcd([]);
+  /** If set, it answers the clients that have no password. */
+  etcdWithoutLogin: FakeEtcd | null = null;
+  /** They don't answer until a test says so. */
+  readonly metrics = new FakeMetrics(() => this.etcd);
   readonly events: NewEvent[] = [];
+  /** What the last reconcile has reported for etcd-guard's own metrics. */
+  gauges: ClusterMetrics | undefined;
+  /** True while etcd-guard is overloaded. */
+  isBusy = false;
+  /** For how long its event loop has been busy. */
+  activeMs = 0;
   /** Makes further calls to the API server fail. */
   fault: (call: FakeApiCall) => ApiError | null = () => null;
   /** True if a Role lets etcd-guard read the password, as the manifests of `init` do. */
@@ -55,7 +67,25 @@ export class LockedEtcd {
       this.#stop();
       vi.useRealTimers();
     });
+    this.metrics.reach = 'refuses';
     this.restart(settings);
+  }
+
+  /** Returns the reader of another replica, or of a command. */
+  createReader(readsAllSecrets = false): ClusterReader {
+    return new ClusterReader({
+      ...CONTEXT,
+      api: this.api,
+      connect: ({ auth }) => (auth === null ? (this.etcdWithoutLogin ?? this.etcd) : this.etcd),
+      askByMetrics: (hints) => askByMetrics(this.metrics, hints),
+      readsAllSecrets,
+      onView: ignore,
+    });
+  }
+
+  /** Stops the controllers until the next `restart`. */
+  stop(): void {
+    this.#stop();
   }
 
   restart({ readsAllSecrets = false, deletionProtection = true, isAuditing = false }: Settings = {}): void {
@@ -65,7 +95,8 @@ export class LockedEtcd {
       call.plural === 'secrets' && !readsAllSecrets && !this.mayReadPassword
         ? new ApiError('forbidden', 'secrets are forbidden')
         : this.fault(call);
-    const reader = new ClusterReader({ ...CONTEXT, api, connect: () => this.etcd, readsAllSecrets, onView: ignore });
+    const reader = this.createReader(readsAllSecrets);
+    const recordEvent = (event: NewEvent) => void this.events.push(event);
     const guards = watchGuards(api, {
       onChanged: (guard, before) => reconciler.onGuardChanged(guard, before),
       onDeleted: (guard) => reconciler.onGuardDeleted(guard),
@@ -81,13 +112,17 @@ export class LockedEtcd {
       roleLabels: false,
       isInjectionInstalled: false,
       hooks: [],
-      onObserved: ignore,
+      mode: isAuditing ? 'audit' : 'enforce',
+      isBusy: () => this.isBusy,
+      activeMs: () => this.activeMs,
+      recordEvent,
+      onObserved: (_, gauges) => (this.gauges = gauges),
     });
     const autoProtect = new AutoProtectController({
       ...CONTEXT,
       api,
       testConnection: createConnectionTest(reader, 1_000),
-      recordEvent: (event) => void this.events.push(event),
+      recordEvent,
       readsAllSecrets,
       deletionProtection,
       isAuditing,

@@ -1,0 +1,99 @@
+import type { MemberId } from '../../src/decision/member-id.ts';
+import { buildErrorFailure, TIMED_OUT, type Failure, type Outcome } from '../../src/etcd/failure.ts';
+import type { MetricsClient } from '../../src/etcd/metrics/cluster.ts';
+import type { MemberMetrics } from '../../src/etcd/metrics/page.ts';
+import type { MemberEndpoint } from '../../src/etcd/types.ts';
+import type { FakeEtcd, FakeMember } from './etcd.ts';
+
+/** Only 3.6 has the member list in its metrics. */
+export type MetricsVersion = '3.5' | '3.6';
+export const METRICS_VERSIONS: readonly MetricsVersion[] = ['3.5', '3.6'];
+
+const FAILURES = {
+  refuses: { kind: 'unreachable', cause: { kind: 'ConnectionRefused' }, connection: 'lost' },
+  hangs: TIMED_OUT,
+  proxyFails: { kind: 'unreachable', cause: { kind: 'NothingBehindProxy' }, connection: 'lost' },
+  servesOtherPage: buildErrorFailure({ kind: 'NotEtcdMetrics' }),
+  /** As when this process has run out of file descriptors. */
+  isNotAsked: buildErrorFailure({ kind: 'NotSent' }),
+} satisfies Readonly<Record<string, Failure>>;
+const NO_ADDRESS: Failure = { kind: 'unreachable', cause: { kind: 'NoAddress' }, connection: 'not-tried' };
+
+/** How a pod responds. With `failsHealth` and `stalls`, only /health fails or hangs. */
+export type MetricsReach = 'answers' | 'failsHealth' | 'stalls' | keyof typeof FAILURES;
+
+const RAFT_INDEX = 1_000_000n;
+
+/** An in-memory implementation of MetricsClient, which shows the state of a FakeEtcd. It needs no login. */
+export class FakeMetrics implements MetricsClient {
+  version: MetricsVersion = '3.6';
+  /** Any other port refuses connections. */
+  port = 2379;
+  /** How the pods respond that are not in `reachByPod`. A member that does not run refuses instead of answering. */
+  reach: MetricsReach = 'answers';
+  readonly reachByPod = new Map<string, MetricsReach>();
+  /** What a member reports, by pod, if that differs from the truth. */
+  readonly reports = new Map<string, Partial<MemberMetrics>>();
+  /** All addresses that were asked. */
+  readonly addresses = new Set<string>();
+  /** Called before each round. */
+  onRound: (page: 'metrics' | 'health') => void = () => undefined;
+  readonly #getEtcd: () => FakeEtcd;
+  /** A member that was removed stays a disconnected peer. */
+  readonly #everListed = new Set<MemberId>();
+
+  constructor(getEtcd: () => FakeEtcd) {
+    this.#getEtcd = getEtcd;
+  }
+
+  readonly read: MetricsClient['read'] = (endpoints, timeoutMs) => this.#runRound('metrics', endpoints, timeoutMs);
+
+  readonly readIfHealthy: MetricsClient['read'] = (endpoints, timeoutMs) =>
+    this.#runRound('health', endpoints, timeoutMs);
+
+  async #runRound(page: 'metrics' | 'health', endpoints: readonly MemberEndpoint[], timeoutMs: number) {
+    this.onRound(page);
+    for (const { id } of this.#getEtcd().members) this.#everListed.add(id);
+    const answers = new Map(endpoints.map((endpoint) => [endpoint.pod, this.#answer(page, endpoint)]));
+    if ([...answers.values()].some((one) => !one.ok && one.failure === TIMED_OUT))
+      await new Promise((resolve) => setTimeout(resolve, timeoutMs));
+    return answers;
+  }
+
+  #answer(page: 'metrics' | 'health', { pod, address }: MemberEndpoint): Outcome<MemberMetrics> {
+    if (address === null) return { ok: false, failure: NO_ADDRESS };
+    this.addresses.add(address);
+    const etcd = this.#getEtcd();
+    const reach = this.reachByPod.get(pod) ?? this.reach;
+    if (reach !== 'answers' && reach !== 'failsHealth' && reach !== 'stalls')
+      return { ok: false, failure: FAILURES[reach] };
+    const member = etcd.members.find((one) => one.pod === pod);
+    if (member?.running !== true || !address.endsWith(`:${this.port}`)) return { ok: false, failure: FAILURES.refuses };
+    if (page === 'health' && reach === 'stalls') return { ok: false, failure: TIMED_OUT };
+    const actual = this.#describe(member);
+    const isHealthy = reach === 'answers' && actual.hasLeader && !etcd.alarms.corrupt?.length;
+    return page === 'health' && !isHealthy
+      ? { ok: false, failure: buildErrorFailure({ kind: 'HealthCheckFailed' }) }
+      : { ok: true, value: { ...actual, ...this.reports.get(pod) } };
+  }
+
+  #describe({ pod, id, learner, lagEntries, isAlone }: FakeMember): MemberMetrics {
+    const etcd = this.#getEtcd();
+    const members = etcd.members.filter((other) => !isAlone || other.id === id);
+    const connectedPeers = members.flatMap((other) =>
+      other.running && !other.isAlone && other.id !== id ? other.id : [],
+    );
+    const peers = isAlone ? [] : [...this.#everListed].filter((other) => other !== id);
+    return {
+      id,
+      isLeader: isAlone ?? etcd.leader === pod,
+      hasLeader: isAlone ?? etcd.leader !== null,
+      isLearner: learner,
+      raftIndex: RAFT_INDEX,
+      appliedIndex: RAFT_INDEX - BigInt(lagEntries),
+      members: this.version === '3.6' ? members.map((other) => other.id) : null,
+      connectedPeers,
+      disconnectedPeers: peers.filter((other) => !connectedPeers.includes(other)),
+    };
+  }
+}
