@@ -1,4 +1,5 @@
 import { isLeader, type ViewForRules, type MemberView } from './cluster-view.ts';
+import { UNNAMED_LEADER } from './member-id.ts';
 import { hasTooFewVoters, countRequiredVoters, type RuleContext } from './rule-context.ts';
 import type { ProofAnswerForRules } from './situation.ts';
 import type { ProofStep } from './verdict.ts';
@@ -7,7 +8,7 @@ import { NO_ANSWER, type Cause } from './cause.ts';
 /** How one voter has failed the proof. */
 type VoterFailure =
   | { readonly kind: 'ReadNotServed'; readonly cause: Cause }
-  | { readonly kind: 'NoStatusAfterRead' | 'OtherIdentity' | 'OtherLeader' };
+  | { readonly kind: 'NoStatusAfterRead' | 'OtherIdentity' | 'OtherLeader' | 'UnnamedLeader' };
 
 /** Why the remaining members have not shown that they can keep working without the target, the pod under review. */
 export type ProofFailure =
@@ -90,5 +91,6 @@ function checkAnswer(
   if (statusAfterRead === null) return { kind: 'NoStatusAfterRead' };
   if (statusAfterRead.id !== member.id || statusAfterRead.clusterId !== view.clusterId)
     return { kind: 'OtherIdentity' };
+  if (statusAfterRead.leader === UNNAMED_LEADER) return { kind: 'UnnamedLeader' };
   return isLeader(view, statusAfterRead.leader) ? null : { kind: 'OtherLeader' };
 }

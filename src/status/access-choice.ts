@@ -1,4 +1,4 @@
-import { getProcessActiveMs } from '../concurrency/clock.ts';
+import { getProcessActiveMs, type ActiveMs } from '../concurrency/clock.ts';
 import type { IsBusy } from '../concurrency/yield.ts';
 import { getQuorumSize, hasQuorum } from '../decision/cluster-view.ts';
 import { lacksUser } from '../decision/messages/rejected-credentials.ts';
@@ -39,14 +39,16 @@ const MAX_ACTIVE_MS = 1_000;
 export class AccessChooser {
   readonly #reader: ClusterReader;
   readonly #isBusy: IsBusy;
+  readonly #activeMs: ActiveMs;
   /** When the guard last had each number of pods. */
   readonly #podCounts = new Map<number, number>();
   #lastPodCount: number | undefined;
   #silenceEndsAtMs = Infinity;
 
-  constructor(reader: ClusterReader, isBusy: IsBusy = () => false) {
+  constructor(reader: ClusterReader, isBusy: IsBusy = () => false, activeMs = getProcessActiveMs) {
     this.#reader = reader;
     this.#isBusy = isBusy;
+    this.#activeMs = activeMs;
   }
 
   /** The time until silent metrics are given up. */
@@ -86,9 +88,9 @@ export class AccessChooser {
 
   /** `isOwnFault` is true if a request may have failed only because this process is overloaded. */
   async #ask({ cluster }: ResolvedGuard, options: RoundOptions) {
-    const [wasBusy, activeBeforeMs] = [this.#isBusy(), getProcessActiveMs()];
+    const [wasBusy, activeBeforeMs] = [this.#isBusy(), this.#activeMs()];
     const round = await askMembers(cluster, undefined, options);
-    const isBusy = wasBusy || this.#isBusy() || getProcessActiveMs() - activeBeforeMs >= MAX_ACTIVE_MS;
+    const isBusy = wasBusy || this.#isBusy() || this.#activeMs() - activeBeforeMs >= MAX_ACTIVE_MS;
     const causes = new Set([...round.answers.values()].map((answer) => findCause(answer)?.kind));
     return { round, isOwnFault: causes.has('NotSent') || (isBusy && causes.has('Timeout')) };
   }

@@ -2,11 +2,13 @@
 
 import { CREDENTIALS_LINK } from '../decision/messages/by-metrics.ts';
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
+import { hasCredentials } from '../kubernetes/guards/auto-made.ts';
+import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import { findMetricsCondition, METRICS_CONDITION } from '../kubernetes/guards/etcd-access.ts';
 import type { GuardStatus } from '../kubernetes/guards/guard-resource.ts';
 import { toSentence } from '../text/sentence.ts';
 import type { NewEvent } from '../webhook/admission/events.ts';
-import { toGuardReference, type GuardedCluster } from '../webhook/admission/guard-source.ts';
+import { toGuardReference } from '../webhook/admission/guard-source.ts';
 import { describeFailedAnswers, type RoundResult } from './cluster-status.ts';
 
 const BY_METRICS = `etcd-guard can't log in to this etcd, and checks the deletions of its pods by etcd's metrics`;
@@ -50,15 +52,17 @@ const ENDS = {
 };
 
 /** Builds the Event for a guard that has given up the metrics, and has no other way to ask etcd. */
-export function buildMetricsLostEvent(cluster: GuardedCluster, end: keyof typeof ENDS): NewEvent {
+export function buildMetricsLostEvent({ cluster, guard }: ResolvedGuard, end: keyof typeof ENDS): NewEvent {
+  // A guard with credentials does not begin to use the metrics again.
+  const until = guard !== null && hasCredentials(guard) ? '' : 'the metrics answer again, or ';
   const effect = cluster.guard.neverSawQuorum
-    ? 'The leader and the quorum are not protected until the metrics answer again, or etcd-guard can log in'
-    : "Deletions can't be checked until the metrics answer again, or etcd-guard can log in";
+    ? 'The leader and the quorum are not protected'
+    : "Deletions can't be checked";
   return {
     involvedObjects: [toGuardReference(cluster)],
     type: 'Warning',
     reason: 'MetricsLost',
     action: 'Discovered',
-    message: `EtcdGuard ${cluster.guard.name} no longer checks deletions by the metrics: ${ENDS[end]}. ${effect}: see ${CREDENTIALS_LINK}`,
+    message: `EtcdGuard ${cluster.guard.name} no longer checks deletions by the metrics: ${ENDS[end]}. ${effect} until ${until}etcd-guard can log in: see ${CREDENTIALS_LINK}`,
   };
 }

@@ -31,6 +31,7 @@ import { withMode } from './mode.ts';
 import type { ReconcileHook, WriteContext } from './reconcile-hook.ts';
 import { askMembers } from './observation.ts';
 import type { RoundResult } from './cluster-status.ts';
+import type { ActiveMs } from '../concurrency/clock.ts';
 import { WorkQueue, type QueueTiming } from '../concurrency/work-queue.ts';
 import type { IsBusy } from '../concurrency/yield.ts';
 import { buildStatusWrite } from './status-write.ts';
@@ -70,6 +71,7 @@ interface ReconcilerContext extends WriteContext {
   /** True if the injection component is installed. */
   readonly isInjectionInstalled: boolean;
   readonly isBusy?: IsBusy | undefined;
+  readonly activeMs?: ActiveMs;
   readonly hooks: readonly ReconcileHook[];
   readonly recordEvent: RecordEvent;
   readonly onObserved: (guard: NamespacedName, metrics: ClusterMetrics) => void;
@@ -224,7 +226,7 @@ export class StatusReconciler {
       unprotectedPodCount: 0,
       lastWrittenVersion: Promise.resolve(null),
       writtenAt: -Infinity,
-      access: new AccessChooser(reader, isBusy),
+      access: new AccessChooser(reader, isBusy, this.#context.activeMs),
       rollouts:
         mode === 'audit'
           ? null
@@ -353,8 +355,9 @@ export class StatusReconciler {
   }
 
   /** An etcd cluster that was stopped or removed loses no protection. */
-  #reportEndOfMetrics({ resolved: { cluster }, end }: AccessChoice): void {
-    if (end !== undefined && cluster.pods.length > 0) this.#context.recordEvent(buildMetricsLostEvent(cluster, end));
+  #reportEndOfMetrics({ resolved, end }: AccessChoice): void {
+    if (end === undefined || resolved.cluster.pods.length === 0) return;
+    this.#context.recordEvent(buildMetricsLostEvent(resolved, end));
   }
 
   #advanceTrial({ object, storedStatus }: ResolvedGuard, now: string, gap: ProtectionGap | null): TrialRecord | null {

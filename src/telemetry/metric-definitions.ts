@@ -212,7 +212,7 @@ export const METRICS = {
     summary:
       '1 if etcd had this alarm when last asked, for any member, even a removed one, else 0. etcd refuses writes until the alarm is disarmed.',
     absent:
-      'Absent while no quorum gives a member list, while etcd is checked by its metrics, and until the cluster has been checked.',
+      'Absent while no quorum gives a member list or etcd is checked by its metrics, and until the cluster has been checked.',
     labels: { ...GUARD_LABELS, alarm: ['NOSPACE', 'CORRUPT'] },
     exportedBy: STATUS_REPLICA,
   },

@@ -12,7 +12,7 @@ import { isSilentOnLostNode } from '../lost-node.ts';
 import { describeOperatorCheck } from '../operator.ts';
 import { formatBreakGlassCommand, describeInactiveBreakGlass } from '../rules/break-glass.ts';
 import { type TargetFacts, type PodFacts } from '../situation.ts';
-import { findAlarmAdvice, withEndOfSilence } from './by-metrics.ts';
+import { findAlarmAdvice, withSilenceAdvice } from './by-metrics.ts';
 import { findDeletedOwnerAdvice } from './deletion-protection.ts';
 import { formatSuspendCommand } from './guard-command.ts';
 import { withLostNodeRepair } from './lost-node-repair.ts';
@@ -47,9 +47,9 @@ export interface PodDenial extends DenialParts {
  * message always explains the problem and shows the command that fixes it.
  */
 export function formatPodDenial(context: MessageContext, denial: PodDenial): string {
-  const { offersOverride = false, ...parts } = withEndOfSilence<PodDenial>(
+  const { offersOverride = false, ...parts } = withSilenceAdvice<PodDenial>(
     describeHeldShutdown(context) ?? denial,
-    context.situation,
+    context,
   );
   const breakGlassProblem = describeInactiveBreakGlass(context.situation.target.breakGlass, context.situation.nowMs);
   const lostNode = describeLostNode(context);

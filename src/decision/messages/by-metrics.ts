@@ -1,24 +1,44 @@
 // The parts of denials that differ if etcd-guard asks etcd by its metrics.
 
 import type { Advice, DenialParts } from '../../text/denial.ts';
+import { UNNAMED_LEADER } from '../member-id.ts';
 import { areMetricsSilent } from '../metrics-silence.ts';
+import { hasTooFewVoters, type MessageContext } from '../rule-context.ts';
 import type { Evidence } from '../situation.ts';
 import { MESH_LINK } from './proxy.ts';
 import { formatRepairLink } from './repair-page.ts';
 
 export const CREDENTIALS_LINK = 'docs/protect/auto-protect.md#with-and-without-credentials';
 
-/** Adds when a denial ends that silent metrics have caused. Returns any other denial unchanged. */
-export function withEndOfSilence<Denial extends DenialParts>(denial: Denial, evidence: Evidence): Denial {
-  const { guards, answers, pods, obstacle } = evidence;
-  const remainingMs = guards[0]?.remainingSilenceMs;
-  if (remainingMs === undefined || answers === null || obstacle !== null) return denial;
+/** Corrects the advice of a denial that silent metrics have caused. Returns any other denial unchanged. */
+export function withSilenceAdvice<Denial extends DenialParts>(denial: Denial, context: MessageContext): Denial {
+  const { guard, view, situation } = context;
+  const { answers, pods, obstacle } = situation;
+  if (guard?.access !== 'metrics' || answers === null || obstacle !== null) return denial;
   if (!areMetricsSilent(answers, pods)) return denial;
-  const text = `or retry in ${Math.max(1, Math.ceil(remainingMs / 1000))} s: once the metrics have not answered for two minutes, etcd-guard stops checking these pods, and allows this even if etcd needs them`;
-  return { ...denial, next: [...denial.next, [text]] };
+  // If any member answers, it is connected to a silent one. So that one works, and needs no repair.
+  const areMembersWorking = [...answers.values()].some(({ kind }) => kind === 'status');
+  const isSilenceTheCause = view?.leader.kind !== 'confirmed' || hasTooFewVoters(context);
+  const next = areMembersWorking && isSilenceTheCause ? [buildSilentMetricsAdvice(guard.namespace)] : denial.next;
+  const { remainingSilenceMs } = guard;
+  return { ...denial, next: remainingSilenceMs === undefined ? next : [...next, buildRetryAdvice(remainingSilenceMs)] };
 }
 
-/** Advises on a cluster none of whose members' metrics answer. That says nothing about etcd itself. */
+function buildRetryAdvice(remainingMs: number): Advice {
+  return [
+    `or retry in ${Math.max(1, Math.ceil(remainingMs / 1000))} s: once the metrics have not answered for two minutes, etcd-guard stops checking these pods, and allows this even if etcd needs them`,
+  ];
+}
+
+/** Returns the doubt if members have a leader, and none or several of those that answer claim to be it. */
+export function describeUnnamedLeader({ answers }: Pick<Evidence, 'answers'>): string | null {
+  const isUnnamed = [...(answers?.values() ?? [])].some(
+    (answer) => answer.kind === 'status' && answer.leader === UNNAMED_LEADER,
+  );
+  return isUnnamed ? "its members have a leader, but the metrics don't show which one" : null;
+}
+
+/** Advises on metrics that don't answer. That says nothing about etcd itself. */
 export function buildSilentMetricsAdvice(namespace: string): Advice {
   return [
     `check etcd's pods, and whether a NetworkPolicy or a service mesh (${MESH_LINK}) keeps etcd-guard from their metrics`,

@@ -137,6 +137,7 @@ const PROOF_PHRASES = {
   NoStatusAfterRead: 'did not answer after its read',
   OtherIdentity: 'changed its identity',
   OtherLeader: 'names another leader after its read',
+  UnnamedLeader: 'has a leader, but no member has shown that it is that leader',
 };
 
 /** Says why the remaining voters have not shown that they work without the target. */

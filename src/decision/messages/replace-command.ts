@@ -42,11 +42,16 @@ export function findReplaceCommand(
   { situation, view }: ReplaceContext,
 ): Required<Advice> | null {
   const [guard] = situation.guards;
-  if (guard === undefined || guard.podsFrom === 'addresses' || guard.membersRunOnNodes === true) return null;
+  if (guard === undefined || !supportsReplace(guard)) return null;
   if (!isInPlainStatefulSet(pod, situation) || view === null || !canSpareMember(pod, view)) return null;
   const isDataAtRisk = view.members.some(({ dataAtRisk }) => dataAtRisk !== null);
   const snapshot = isDataAtRisk ? `save a snapshot (${formatRepairLink('save-a-snapshot')}), then ` : '';
   return [`${text}: ${snapshot}run this command ${ON_OWN_MACHINE}`, formatReplaceCommand(pod, guard.namespace)];
+}
+
+/** The command needs pods of its own for the members, and a login to etcd. */
+function supportsReplace({ podsFrom, membersRunOnNodes, access }: Guard): boolean {
+  return podsFrom !== 'addresses' && membersRunOnNodes !== true && access === undefined;
 }
 
 /**

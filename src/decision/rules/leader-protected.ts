@@ -108,10 +108,12 @@ function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofSt
 
 /**
  * The denial offers to evict the leader or to delete a follower. If a follower is in doubt, a proof tells whether to.
+ * The metrics show no alarm, so they always leave a doubt.
  */
 function denyWithCheckedAdvice(context: RuleContext): RuleResult | ProofStep {
   const { remainingHealthyVoters, situation } = context;
-  const hasDoubt = remainingHealthyVoters.some((member) => isInDoubt(member, situation.pods));
+  const hasDoubt =
+    isAskedByMetrics(context) || remainingHealthyVoters.some((member) => isInDoubt(member, situation.pods));
   return hasDoubt && canRequestProof(context) ? buildProofStep(context) : deny('LeaderProtected');
 }
 

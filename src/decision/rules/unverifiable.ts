@@ -29,7 +29,7 @@ import {
   listSilentPods,
   formatRetrySuffix,
 } from '../messages/format.ts';
-import { buildSilentMetricsAdvice } from '../messages/by-metrics.ts';
+import { buildSilentMetricsAdvice, describeUnnamedLeader } from '../messages/by-metrics.ts';
 import { describeChangedCredentials } from '../messages/rejected-credentials.ts';
 import { formatRepairLink } from '../messages/repair-page.ts';
 import { describeSeveralClusters } from '../messages/several-clusters.ts';
@@ -308,6 +308,8 @@ function describeObstacle(context: MessageContext): string | null {
 
 function describeUnclearCluster(context: MessageContext): string | null {
   if (context.view?.memberListState === 'conflicting') return describeSeveralClusters(context.situation.answers).cause;
+  const unnamedLeader = context.view?.leader.kind === 'confirmed' ? null : describeUnnamedLeader(context.situation);
+  if (unnamedLeader !== null) return `${unnamedLeader}${formatSilentPodsSuffix(context)}`;
   const noAgreedList =
     context.view === null
       ? null

@@ -1,5 +1,6 @@
 import { ApiError, isTransient, orApiError } from '../../kubernetes/api/api.ts';
 import { formatNames } from '../../text/names.ts';
+import { hasCredentials } from '../../kubernetes/guards/auto-made.ts';
 import { findMetricsCondition, getAccessWithoutMetrics, getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
 import { listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
 import type { Pod } from '../../objects/pod.ts';
@@ -349,7 +350,9 @@ class Reconciliation {
     // Without the label, a NetworkPolicy may block the connection, which says nothing about its settings.
     const { needsSecrets, ...changes } =
       namespaceLabelProblem === null ? await discoverChanges(etcd, stored, this.#sources, quorumPolicy) : {};
-    const result: ReconcileResult = needsSecrets && guard.hasSeenQuorum ? { reason: 'NeedsSecrets' } : state;
+    // etcd may ask for a user although its pods show no password.
+    const isLockedOut = needsSecrets || (getEtcdAccess(object) === 'metrics' && !hasCredentials(guard));
+    const result: ReconcileResult = isLockedOut && guard.hasSeenQuorum ? { reason: 'NeedsSecrets' } : state;
     return this.#patchGuard(etcd, stored, changes, result);
   }
 

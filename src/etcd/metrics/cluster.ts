@@ -34,7 +34,9 @@ export function askByMetrics(client: MetricsClient, hints: MetricsHints): EtcdCl
       const size = reported.some((member) => needsSize(member, reported)) ? await hints.readSize(timeoutMs) : 0;
       const doubtful = selectEndpoints(endpoints, listDoubtfulPods(reported, size));
       const checks = doubtful.length === 0 ? [] : await client.readIfHealthy(doubtful, timeoutMs, options);
-      const all = withHealth(reported, new Map(Array.from(checks, ([pod, { ok }]) => [pod, ok])));
+      // A peer that has reconnected meanwhile may be why the check has passed, so the later metrics count.
+      const latest = listMetrics(new Map([...readings, ...[...checks].filter(([, { ok }]) => ok)]));
+      const all = withHealth(latest, new Map(Array.from(checks, ([pod, { ok }]) => [pod, ok])));
       const leaderPods = all.flatMap(({ isLeader, pod }) => (isLeader ? pod : []));
       leaders = selectEndpoints(endpoints, leaderPods);
       const failures = [...readings].flatMap(([pod, one]) => (one.ok ? [] : { pod, failure: one.failure }));
