@@ -69,6 +69,9 @@ interface Election {
 
 export const CLUSTER_ID = 'c1d2';
 
+/** For how many moments a member counts a peer as connected that it no longer reaches. */
+const CONNECTION_TIMEOUT = 15;
+
 /** A cluster of voters: who is up, who reaches whom, who follows whom. Events are numbered moments. */
 export class SimulatedCluster {
   readonly members: readonly Member[];
@@ -76,6 +79,8 @@ export class SimulatedCluster {
   readonly elections = new Map<number, Election>();
   moment = 0;
   #uids = 0;
+  /** The last moment at which two members reached each other, by the index of each. */
+  readonly #reachedAt: number[][] = [];
 
   constructor(voters: number) {
     this.quorum = Math.floor(voters / 2) + 1;
@@ -131,6 +136,14 @@ export class SimulatedCluster {
     }
   }
 
+  /** Records which members reach each other. Only `seemsConnected` needs that. */
+  recordConnections(): void {
+    for (const member of this.members) {
+      const reachedAt = (this.#reachedAt[member.index] ??= []);
+      for (const peer of this.members) if (areConnected(member, peer)) reachedAt[peer.index] = this.moment;
+    }
+  }
+
   // ---- what the cluster does ----
 
   elect(candidate: Member, by: Election['by']): boolean {
@@ -165,6 +178,11 @@ export class SimulatedCluster {
   moveLeader(from: Member, to: Member): boolean {
     if (this.findLeader() !== from || !isActive(to) || !canReach(from, to)) return false;
     return this.elect(to, 'guard');
+  }
+
+  /** Does what a leader does on SIGTERM. etcd knows nothing of reservations, so `to` may be about to go too. */
+  transferOnShutdown(from: Member, to: Member): boolean {
+    return this.findLeader() === from && from !== to && areConnected(from, to) && this.elect(to, 'cluster');
   }
 
   stop(member: Member): void {
@@ -231,6 +249,12 @@ export class SimulatedCluster {
     return this.#isLeading(leader) && leader.term === member.term;
   }
 
+  /** True if the member's metrics show the peer as connected. */
+  seemsConnected(member: Member, peer: Member): boolean {
+    const reachedAt = this.#reachedAt[member.index]?.[peer.index] ?? 0;
+    return this.moment - reachedAt <= CONNECTION_TIMEOUT;
+  }
+
   getStatusAfterRead(member: Member): ProofAnswer['statusAfterRead'] {
     const status = this.status(member);
     if (status.kind !== 'status') return null;
@@ -250,6 +274,10 @@ export function isActive({ up, paused }: Member): boolean {
 /** In runs with readiness probes, those of every second member always fail. */
 export function isReady(member: Member): boolean {
   return isActive(member) && member.index % 2 === 0;
+}
+
+function areConnected(a: Member, b: Member): boolean {
+  return isActive(a) && isActive(b) && canReach(a, b);
 }
 
 function canReach(a: Member, b: Member): boolean {

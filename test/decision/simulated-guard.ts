@@ -16,6 +16,7 @@ import type {
 } from '../../src/decision/situation.ts';
 import type { Allow, HandOffStep } from '../../src/decision/verdict.ts';
 import { CLUSTER_ID, isReady, type SeededRandom, type Member, type SimulatedCluster } from './simulated-cluster.ts';
+import { SimulatedMetrics, type Steps } from './simulated-metrics.ts';
 
 /** What the API server would hold in `status.disruptedPods`. */
 export interface LedgerEntry {
@@ -32,6 +33,8 @@ export interface LedgerEntry {
 /** Parts of the design that a run can turn off, to show that safety depends on them. */
 export interface Design {
   readonly proof: boolean;
+  /** By metrics, a member that claims to lead has to pass /health. */
+  readonly leaderRead: boolean;
   readonly ledger: boolean;
   /** A request that is allowed under an existing entry confirms that entry. */
   readonly keep: boolean;
@@ -52,6 +55,7 @@ export interface Design {
 
 export const FULL_DESIGN: Design = {
   proof: true,
+  leaderRead: true,
   ledger: true,
   keep: true,
   restore: true,
@@ -108,6 +112,10 @@ export interface Surroundings {
   readonly slowProbes?: true;
   /** etcd refuses each move of leadership, as when etcd-guard lacks that permission. */
   readonly refusedMoves?: true;
+  /** The guards ask etcd by its metrics, which have a member list or not. A leader transfers leadership on SIGTERM. */
+  readonly metrics?: 'exact' | 'estimated';
+  /** etcd gets no SIGTERM, and is killed. */
+  readonly noSigterm?: true;
 }
 
 /** An API request lives 60 s. */
@@ -192,6 +200,7 @@ export class SimulatedGuard {
   /** The entry that this request made for a hand-off, and the one that stood there before. */
   #held: { readonly entry: LedgerEntry; readonly before: LedgerEntry | null } | null = null;
   readonly #timedOut = new Map<string, Answer>();
+  #metrics: SimulatedMetrics | null = null;
   #version = 0;
   #askedAt = 0;
   #seenAt = 0;
@@ -201,7 +210,7 @@ export class SimulatedGuard {
     this.#ask = ask;
   }
 
-  *run(): Generator<void, Permit | null> {
+  *run(): Steps<Permit | null> {
     let permit: Permit | null = null;
     try {
       permit = yield* this.#retryUntilDecided();
@@ -212,19 +221,19 @@ export class SimulatedGuard {
     return permit;
   }
 
-  *#retryUntilDecided(): Generator<void, Permit | null> {
+  *#retryUntilDecided(): Steps<Permit | null> {
     for (;;) {
       const outcome = yield* this.#attempt();
       if (outcome !== 'again') return outcome;
     }
   }
 
-  *#attempt(): Generator<void, Permit | null | 'again'> {
+  *#attempt(): Steps<Permit | null | 'again'> {
     const situation = yield* this.#read();
     return situation === null ? null : yield* this.#pursue(situation);
   }
 
-  *#pursue(situation: Situation): Generator<void, Permit | null | 'again'> {
+  *#pursue(situation: Situation): Steps<Permit | null | 'again'> {
     const decision = decide(situation);
     switch (decision.kind) {
       case 'deny':
@@ -233,14 +242,14 @@ export class SimulatedGuard {
         if (this.#skipsReservation(situation)) return this.#permit(decision, situation);
         return (yield* this.#persistReservation(decision, situation)) ? this.#permit(decision, situation) : 'again';
       case 'ask': {
-        const answers = yield* this.#askMembers();
+        const answers = yield* this.#askEtcd(situation.pods);
         const asked = { ...situation, answers, proof: null };
         return (yield* this.#sawFirstQuorum(asked)) ? 'again' : yield* this.#pursue(asked);
       }
       case 'prove':
         return yield* this.#pursue({
           ...situation,
-          proof: yield* this.#askForProof(decision.pods),
+          proof: yield* this.#prove(decision.pods),
         });
       case 'handOff':
         if (yield* this.#move(decision)) return 'again';
@@ -352,8 +361,10 @@ export class SimulatedGuard {
   }
 
   #guard(quorumSeen: boolean): Guard {
-    const { shutdown } = this.#shared.surroundings;
+    const { shutdown, metrics } = this.#shared.surroundings;
     const guard = { namespace: 'default', name: 'etcd', policy: { ...POLICY, shutdown } };
+    // Auto-protect writes this policy, which must not allow anything while the metrics are in use.
+    if (metrics) return { ...guard, policy: { ...guard.policy, unknown: 'AllowUntilSeen' }, access: 'metrics' };
     if (this.#shared.surroundings.acceptsDowntime) {
       const isOfOne = this.#shared.cluster.members.length === 1;
       const policy = { ...POLICY, quorum: 'Warn' } as const;
@@ -402,6 +413,24 @@ export class SimulatedGuard {
       reason,
       handOffTo: this.#shared.design.candidates ? handOffTo : null,
     };
+  }
+
+  #askEtcd(pods: readonly PodFacts[]): Steps<ReadonlyMap<string, Answer>> {
+    if (this.#shared.surroundings.metrics === undefined) return this.#askMembers();
+    this.#askedAt = this.#shared.cluster.moment;
+    this.#seenAt = this.#askedAt;
+    this.#metrics = new SimulatedMetrics(this.#shared, {
+      isOutOfReach: (member) => this.#isOutOfReach(member),
+      pause: () => this.#pause(),
+    });
+    return this.#metrics.ask(pods.map(({ name }) => name));
+  }
+
+  #prove(pods: readonly string[]): Steps<ReadonlyMap<string, ProofAnswer>> {
+    if (this.#metrics === null) return this.#askForProof(pods);
+    // Followers don't name their leader, so the metrics show only that it has led at some moment of the proof.
+    this.#seenAt = this.#shared.cluster.moment;
+    return this.#metrics.prove(pods);
   }
 
   *#askMembers(): Generator<void, ReadonlyMap<string, Answer>> {

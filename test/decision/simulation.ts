@@ -9,12 +9,16 @@ import {
   type Surroundings,
   type SharedState,
 } from './simulated-guard.ts';
+import type { Steps } from './simulated-metrics.ts';
 
 /** The result of a run. */
 export interface Outcome {
   readonly permits: number;
   readonly refusals: number;
   readonly handOffs: number;
+  /** Leaders that have transferred leadership on SIGTERM, and those whose pods ended while they led. */
+  readonly transfers: number;
+  readonly endedLeaders: number;
   readonly resumed: number;
   readonly renewed: number;
   /** Pods that went with their data only because etcd had stopped. */
@@ -41,7 +45,8 @@ export class BrokenError extends Error {
  * A cluster, two guards and their users, for a while. Throws a BrokenError as soon as
  *
  * - a permitted deletion takes the member that leads in truth, unless the cluster itself elected it
- *   after the guard had seen, by its last read, that it did not lead, or it is on a lost node; or
+ *   after the guard had seen, by its last read, that it did not lead, or it is on a lost node, or it is evicted and
+ *   etcd is asked by its metrics; or
  * - a permit leaves fewer than a quorum of voters, where all count but those with a permit that may
  *   still be used or has been and is not made good yet, and those that have been of no use since
  *   before the guard began to ask. What breaks later than that no guard can foresee; or
@@ -64,7 +69,19 @@ export function simulate(
   design: Design = FULL_DESIGN,
   surroundings: Surroundings = DEFAULT_SURROUNDINGS,
 ): Outcome {
-  return new Simulation(seed, design, surroundings).run();
+  const { done, value } = new Simulation(seed, design, surroundings).run().next();
+  if (done !== true) throw new Error('a run by metrics needs simulateAsync');
+  return value;
+}
+
+/** Like `simulate`, for surroundings with `metrics`, whose client is asynchronous. */
+export async function simulateAsync(seed: number, design: Design, surroundings: Surroundings): Promise<Outcome> {
+  const run = new Simulation(seed, design, surroundings).run();
+  for (;;) {
+    const { done, value } = run.next();
+    if (done === true) return value;
+    await value;
+  }
 }
 
 interface Pending {
@@ -74,7 +91,7 @@ interface Pending {
 
 interface Running {
   readonly ask: Ask;
-  readonly steps: Generator<void, Permit | null>;
+  readonly steps: Steps<Permit | null>;
   /** Members that have shown, ever since the request, that etcd has not stopped. */
   witnesses: readonly Member[];
 }
@@ -94,6 +111,10 @@ class Simulation {
   #unstarted = 0;
   #freed = 0;
   #moved = 0;
+  #transfers = 0;
+  #endedLeaders = 0;
+  /** What a review waits for before the next event. */
+  readonly #awaited: Promise<unknown>[] = [];
   /** Uids of the pods whose status has shown their container down at some time. */
   readonly #everDown = new Set<string | null>();
   /** When each pod that was made anew first ran, by uid. Infinity until then. */
@@ -127,22 +148,29 @@ class Simulation {
     };
   }
 
-  run(): Outcome {
+  *run(): Generator<Promise<unknown>, Outcome> {
     for (let n = 0; n < EVENTS; n += 1) {
       this.#shared.nowMs += this.#random.oneIn(80) ? this.#random.below(50_000) : this.#random.below(100);
       this.#runNextEvent();
+      if (this.#awaited.length > 0) yield Promise.all(this.#awaited.splice(0));
       this.#cluster.tick();
+      if (this.#shared.surroundings.metrics) this.#cluster.recordConnections();
       for (const pod of this.#shared.containersDown) this.#everDown.add(this.#cluster.getMember(pod).uid);
       if (this.#shared.surroundings.collector) this.#dropWitnesses();
       if (this.#shared.surroundings.lostNodes) this.#dropWitnessesOfLeader();
       if (this.#shared.surroundings.lateStatuses) this.#dropWitnessesOfVote();
     }
+    return this.#buildOutcome();
+  }
+
+  #buildOutcome(): Outcome {
     const reasons = this.#reasons;
     const permits = [...reasons.values()].reduce((sum, times) => sum + times, 0);
     const moves = [...this.#cluster.elections.values()].filter(({ by }) => by === 'guard');
     const { resumed, renewed } = this.#shared;
     const counts = { refusals: this.#refusals, collected: this.#collected, freed: this.#freed, moved: this.#moved };
-    return { ...counts, unstarted: this.#unstarted, permits, handOffs: moves.length, resumed, renewed, reasons };
+    const leaders = { handOffs: moves.length, transfers: this.#transfers, endedLeaders: this.#endedLeaders };
+    return { ...counts, ...leaders, unstarted: this.#unstarted, permits, resumed, renewed, reasons };
   }
 
   #dropWitnesses(): void {
@@ -222,6 +250,7 @@ class Simulation {
   #step(): void {
     const running = this.#random.pick(this.#running);
     const { done, value } = running.steps.next();
+    if (value instanceof Promise) this.#awaited.push(value);
     if (done !== true) return;
     this.#running = this.#running.filter((one) => one !== running);
     if (value === null) this.#refusals += 1;
@@ -246,7 +275,7 @@ class Simulation {
 
   #checkPermit(permit: Permit, hasStopped: boolean): void {
     const { reason } = permit;
-    if (reason === 'Spared' || reason === 'NothingToLose') this.#checkQuorum(permit);
+    if (['Spared', 'NothingToLose', 'NotAMember'].includes(reason)) this.#checkQuorum(permit);
     if (this.#shared.surroundings.shutdown === 'Allow') this.#checkShutdown(permit);
     if (reason !== 'KnownDown') return;
     if (this.#shared.surroundings.lateStatuses) return this.#checkLateStatus(permit, hasStopped);
@@ -346,10 +375,15 @@ class Simulation {
     const isRefused = this.#shared.surroundings.slowProbes ? !this.#random.oneIn(4) : this.#random.oneIn(4);
     if (isRefused) return this.#record(`something else refuses ${ask.pod}`);
     if (member.uid !== ask.uid || member.terminating) return;
-    if (!['Suspended', 'ExemptCaller'].includes(pending.permit.reason)) this.#checkLeader(pending.permit, member);
+    if (!this.#mayLead(pending.permit)) this.#checkLeader(pending.permit, member);
     this.#record(`${ask.pod} is deleted`);
     member.terminating = true;
     this.#taken.add(member.index);
+  }
+
+  #mayLead({ ask, reason }: Permit): boolean {
+    const isLeftToEtcd = this.#shared.surroundings.metrics !== undefined && ask.operation === 'eviction';
+    return isLeftToEtcd || reason === 'Suspended' || reason === 'ExemptCaller';
   }
 
   #checkLeader({ ask, reason, seenAt }: Permit, member: Member): void {
@@ -391,6 +425,8 @@ class Simulation {
   /** Terminating, then gone, then a new pod, then running again. */
   #replace(member: Member): void {
     if (member.terminating && member.uid !== null) {
+      if (this.#transferOnSigterm(member)) return;
+      if (this.#cluster.findLeader() === member) this.#endedLeaders += 1;
       this.#cluster.stop(member);
       member.uid = null;
       member.empty = this.#shared.surroundings.onEmptyDirs === true;
@@ -405,6 +441,17 @@ class Simulation {
     } else {
       this.#restart(member);
     }
+  }
+
+  #transferOnSigterm(member: Member): boolean {
+    const { metrics, noSigterm } = this.#shared.surroundings;
+    if (metrics === undefined || noSigterm) return false;
+    const successors = this.#random.shuffle(this.#cluster.members);
+    const successor = successors.find((to) => this.#cluster.transferOnShutdown(member, to));
+    if (successor === undefined) return false;
+    this.#transfers += 1;
+    this.#record(`${member.pod} shuts down, and transfers leadership to ${successor.pod}`);
+    return true;
   }
 
   #restart(member: Member): void {
@@ -438,6 +485,7 @@ class Simulation {
       () => this.#kill(),
       ...this.#listShutdowns(),
       ...this.#listNodeFaults(member),
+      ...(this.#shared.surroundings.metrics ? [() => this.#depose(member), () => this.#depose(member)] : []),
     ];
     this.#random.pick(deeds)();
     this.#record(`${member.pod}: up ${isActive(member)}, group ${member.group}, names ${member.names}`);
@@ -477,6 +525,16 @@ class Simulation {
       if (!runsOn) this.#cluster.stop(member);
       this.#record(`the node of ${member.pod} is lost`);
     }
+  }
+
+  /** The leader is cut off and still claims to lead. The others elect a successor, which a guard may not reach. */
+  #depose(successor: Member): void {
+    const leader = this.#cluster.findLeader();
+    if (leader === null || leader === successor) return;
+    leader.group = 2;
+    this.#record(`${leader.pod} is cut off`);
+    this.#elect(successor);
+    if (this.#random.oneIn(2)) for (const cut of this.#shared.cutOff) cut.add(successor.index);
   }
 
   #crashAll(): void {

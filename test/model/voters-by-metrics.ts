@@ -1,0 +1,170 @@
+import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
+import type { Situation } from '../../src/decision/situation.ts';
+import type { MemberMetrics } from '../../src/etcd/metrics/page.ts';
+import { buildCluster } from '../decision/described-cluster.ts';
+import { parse } from '../decision/dsl.ts';
+import { REFUSED, reviewByMetrics, UNHEALTHY, type ReadPod } from '../decision/metrics-review.ts';
+
+// Every small cluster of a leader and some kinds of peers, reviewed by the real `askByMetrics` and `decide`. Nothing
+// changes during a review: test/decision/simulation.ts covers that.
+
+/** A member, or a former one, as it really is and as the metrics show it. */
+interface Peer {
+  readonly role: 'voter' | 'learner' | 'removed';
+  /** It runs, and reaches the leader. */
+  readonly works: boolean;
+  /** How the leader's metrics show it. */
+  readonly link: 'connected' | 'disconnected' | 'untried';
+  /** What its metrics show etcd-guard. A `missing` pod counts in the replicas, and with `none` nothing does. */
+  readonly pod: 'follows' | 'leaderless' | 'silent' | 'missing' | 'none';
+  /** Its metrics say the opposite of its role. */
+  readonly mistakesRole?: true;
+}
+
+const FOLLOWER: Peer = { role: 'voter', works: true, link: 'connected', pod: 'follows' };
+const DEAD: Peer = { role: 'voter', works: false, link: 'disconnected', pod: 'silent' };
+
+export const PEERS = {
+  follower: FOLLOWER,
+  'follower that etcd-guard does not reach': { ...FOLLOWER, pod: 'silent' },
+  'follower that the leader counts as disconnected': { ...FOLLOWER, link: 'disconnected' },
+  'follower outside the pods': { ...FOLLOWER, pod: 'none' },
+  'voter that has just been cut off': { ...FOLLOWER, works: false },
+  'voter that has just frozen': { ...DEAD, link: 'connected' },
+  'voter that is cut off': { ...DEAD, pod: 'leaderless' },
+  'dead voter': DEAD,
+  'dead voter whose pod is missing': { ...DEAD, pod: 'missing' },
+  learner: { ...FOLLOWER, role: 'learner' },
+  'learner that is cut off': { ...DEAD, role: 'learner', pod: 'leaderless' },
+  'dead learner': { ...DEAD, role: 'learner' },
+  'removed member': { ...DEAD, role: 'removed', pod: 'none' },
+  'removed member whose pod is left': { ...DEAD, role: 'removed' },
+  'removed member that still runs': { ...DEAD, role: 'removed', pod: 'leaderless' },
+} as const satisfies Record<string, Peer>;
+
+/** The peers that docs/dev/decision.md names as the remaining risks of asking by metrics. */
+export const MISLEADING_PEERS = {
+  'dead voter for which the replicas have no room': { ...DEAD, pod: 'none' },
+  'learner that reports itself as a voter': { ...FOLLOWER, role: 'learner', mistakesRole: true },
+  'dead voter that the leader has not tried yet': { ...DEAD, link: 'untried' },
+  'unreachable follower that the leader counts as disconnected': { ...FOLLOWER, link: 'disconnected', pod: 'silent' },
+  'voter that was cut off before it learned of its promotion': { ...DEAD, pod: 'leaderless', mistakesRole: true },
+} as const satisfies Record<string, Peer>;
+
+const ALL_PEERS = { ...PEERS, ...MISLEADING_PEERS };
+
+export type PeerKind = keyof typeof ALL_PEERS;
+
+export interface Search {
+  readonly kinds: readonly PeerKind[];
+  readonly maxPeers: number;
+  /** The metrics have the member list, as from etcd 3.6 on. */
+  readonly hasExactList: boolean;
+}
+
+interface Member extends Peer {
+  readonly kind: PeerKind | 'leader';
+  readonly id: MemberId;
+  readonly name: string;
+}
+
+export interface SearchResult {
+  readonly reviews: number;
+  /** The allowed deletions that cost the quorum, those in the smallest clusters first. */
+  readonly losses: readonly string[];
+}
+
+/** Requests the eviction of each member that a quorum needs, with and without a stored status. */
+export async function searchLosses({ kinds, maxPeers, hasExactList }: Search): Promise<SearchResult> {
+  const losses: string[] = [];
+  let reviews = 0;
+  for (const peers of listClusters(kinds, maxPeers)) {
+    const members = ['leader' as const, ...peers].map(toMember);
+    for (const target of listNeededMembers(members)) {
+      for (const hasStatus of [true, false]) {
+        reviews += 1;
+        const reason = await findAllowReason(members, target, { hasExactList, hasStatus });
+        const stored = hasStatus ? '' : ', without a status';
+        if (reason !== null) losses.push(`${target.kind} is ${reason}${stored}. Peers: ${peers.join(' + ')}`);
+      }
+    }
+  }
+  return { reviews, losses };
+}
+
+function* listClusters(kinds: readonly PeerKind[], maxPeers: number): Generator<readonly PeerKind[]> {
+  for (let size = 1; size <= maxPeers; size += 1) yield* listCombinations(kinds, size);
+}
+
+function* listCombinations(kinds: readonly PeerKind[], size: number): Generator<readonly PeerKind[]> {
+  if (size === 0) return yield [];
+  for (const [index, kind] of kinds.entries()) {
+    for (const rest of listCombinations(kinds.slice(index), size - 1)) yield [kind, ...rest];
+  }
+}
+
+const IDS = Array.from({ length: 9 }, (_, index) => parseMemberId(`${index + 1}0`));
+
+function toMember(kind: Member['kind'], index: number): Member {
+  const id = IDS[index];
+  if (id === undefined) throw new Error(`no id for member ${index}`);
+  return { ...(kind === 'leader' ? FOLLOWER : ALL_PEERS[kind]), kind, id, name: `etcd-${index}` };
+}
+
+/** Returns one member of each kind that has a pod, and without which the quorum would end. */
+function listNeededMembers(members: readonly Member[]): readonly Member[] {
+  const voters = members.filter(({ role }) => role === 'voter');
+  const working = voters.filter(({ works }) => works);
+  if (working.length !== Math.floor(voters.length / 2) + 1) return [];
+  return working.filter((member, index) => hasPod(member) && working[index - 1]?.kind !== member.kind);
+}
+
+function hasPod({ pod }: Peer): boolean {
+  return pod !== 'missing' && pod !== 'none';
+}
+
+const EVICTION = buildCluster(parse('evict voters=(a) target=a')).situation;
+
+async function findAllowReason(
+  members: readonly Member[],
+  target: Member,
+  { hasExactList, hasStatus }: { readonly hasExactList: boolean; readonly hasStatus: boolean },
+): Promise<string | null> {
+  const replicas = members.filter(({ pod }) => pod !== 'none').length;
+  const voters = Math.min(replicas, members.filter(({ role }) => role === 'voter').length);
+  const situation: Situation = {
+    ...EVICTION,
+    target: { ...EVICTION.target, name: target.name },
+    guards: EVICTION.guards.map((guard) => ({ ...guard, access: 'metrics', ...(hasStatus && { voters }) })),
+    pods: members
+      .filter(hasPod)
+      .map(({ name }) => ({ name, address: `${name}:2381`, hosts: [name], terminating: false, cordoned: false })),
+  };
+  const readPod: ReadPod = (pod, round) => {
+    const member = members.find(({ name }) => name === pod);
+    if (member === undefined || member.pod === 'silent') return REFUSED;
+    if (round === 'readIfHealthy' && !member.works) return UNHEALTHY;
+    return { ok: true, value: buildMetrics(member, members, hasExactList) };
+  };
+  const lastPods = new Map(hasStatus ? members.map(({ id, name }) => [id, name]) : []);
+  const { verdict } = await reviewByMetrics(situation, readPod, { lastPods, readSize: async () => replicas });
+  return verdict.kind === 'allow' ? verdict.reason : null;
+}
+
+function buildMetrics(member: Member, members: readonly Member[], hasExactList: boolean): MemberMetrics {
+  const listPeers = (link: Peer['link']) =>
+    members.flatMap((other) => (other !== member && other.link === link ? other.id : []));
+  // A removed member that still runs has not learned of its removal.
+  const known = members.filter((other) => other.role !== 'removed' || other === member);
+  return {
+    id: member.id,
+    isLeader: member.kind === 'leader',
+    hasLeader: member.pod === 'follows',
+    isLearner: (member.role === 'learner') !== (member.mistakesRole === true),
+    raftIndex: 100n,
+    appliedIndex: 100n,
+    members: hasExactList ? known.map(({ id }) => id) : null,
+    connectedPeers: member.works ? listPeers('connected') : [],
+    disconnectedPeers: listPeers('disconnected'),
+  };
+}
