@@ -92,9 +92,9 @@ function toStatusAnswer(member: PodMetrics, round: MetricsRound): StatusAnswer {
   const findMetrics = (id: MemberId) => all.find((other) => other.id === id);
   const getName = (id: MemberId) => findMetrics(id)?.pod ?? nameSilentMember(id, ids ?? [], round);
   const toListed = (id: MemberId) => {
-    // A silent member counts as a voter.
-    const learner = findMetrics(id)?.isLearner ?? false;
-    return { id, name: getName(id), learner, clientAddresses: [], hosts: [] };
+    // A member that is silent or has no leader counts as a voter, because it may have been promoted.
+    const { isLearner = false, hasLeader = false } = findMetrics(id) ?? {};
+    return { id, name: getName(id), learner: isLearner && hasLeader, clientAddresses: [], hosts: [] };
   };
   const silentPeers = member.connectedPeers.filter((id) => findMetrics(id) === undefined);
   return {
