@@ -4,6 +4,7 @@ import { ROWS, RULES } from '../../src/decision/table.ts';
 import { REASONS } from '../../src/decision/situation.ts';
 import { findCitations, findWrongCitations } from './citations.ts';
 import { parse } from './dsl.ts';
+import { playByMetrics } from './play-by-metrics.ts';
 import { play } from './play.ts';
 
 /** UPDATE_CASES=1 writes what happens as what is expected: read the diff against the table. */
@@ -53,15 +54,16 @@ function formatCase({ comment, description }: TextCase, outcome: string): string
   return [comment, description, '----', outcome].filter((part) => part !== '').join('\n');
 }
 
-function getOutcome({ description }: TextCase): string {
-  return play(parse(description.replaceAll(/\s*\n\s+/g, ' ')));
+async function getOutcome({ description }: TextCase): Promise<string> {
+  const parsed = parse(description.replaceAll(/\s*\n\s+/g, ' '));
+  return parsed.words.has('metrics') ? playByMetrics(parsed) : play(parsed);
 }
 
 /** The rows that gave the case its verdict, or began its leadership transfer. */
-function findDecidingRows(one: TextCase): readonly string[] {
+async function findDecidingRows(one: TextCase): Promise<readonly string[]> {
   const spies = ROWS.flatMap(({ name, rules }) => rules.map((rule) => ({ name, spy: vi.spyOn(rule, 'outcome') })));
   try {
-    const [, reason] = getOutcome(one).split(/\s/, 2);
+    const [, reason] = (await getOutcome(one)).split(/\s/, 2);
     const deciding = spies.filter(({ spy }) =>
       spy.mock.results.some(
         (result) =>
@@ -88,17 +90,20 @@ beforeAll(() => {
   }
 });
 
+for (const file of UPDATE ? FILES : []) {
+  const paragraphs = await Promise.all(parseCases(file).map(async (one) => formatCase(one, await getOutcome(one))));
+  writeFileSync(new URL(file, FOLDER), `${paragraphs.join('\n\n')}\n`);
+}
+
 describe.each(FILES)('%s', (file) => {
   const cases = parseCases(file);
-  if (UPDATE) {
-    const text = cases.map((one) => formatCase(one, getOutcome(one))).join('\n\n');
-    writeFileSync(new URL(file, FOLDER), `${text}\n`);
-  }
-  test.each(UPDATE ? parseCases(file) : cases)('line $line: $description', (one) => {
-    expect(getOutcome(one)).toBe(one.expected);
+  test.each(cases)('line $line: $description', async (one) => {
+    expect(await getOutcome(one)).toBe(one.expected);
   });
-  test('cites the rows that decide its cases', () => {
-    expect(findWrongCitations(cases, findDecidingRows)).toEqual([]);
+  test('cites the rows that decide its cases', async () => {
+    const decided = [];
+    for (const one of cases) decided.push({ comment: one.comment, rows: await findDecidingRows(one) });
+    expect(findWrongCitations(decided, ({ rows }) => rows)).toEqual([]);
   });
 });
 

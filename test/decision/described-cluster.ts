@@ -63,7 +63,7 @@ export function buildCluster(description: Description): Cluster {
 }
 
 /** Typed access to a description's words. */
-class Words {
+export class Words {
   readonly #words: Description['words'];
 
   constructor({ words }: Description) {
@@ -345,7 +345,7 @@ function parseReason(text: string): Reason {
   return found;
 }
 
-function parseMillis(text: string): number {
+export function parseMillis(text: string): number {
   if (!/^\d+(\.\d+)?s$/.test(text)) throw new Error(`not an age in seconds: '${text}'`);
   return Number(text.slice(0, -1)) * 1000;
 }

@@ -126,6 +126,14 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   outOfTime: 'time runs out: now, or after the answers',
   ledger: 'the reservation can not be written, with a cause',
   move: 'the hand-off: fails (with a cause), unconfirmed, leaderless, or unclear (nobody answers after it)',
+  metrics: 'etcd is asked by its metrics, whose member list is exact or estimated',
+  connected: 'by metrics: members that work, although their pods are silent or missing',
+  disconnected: 'by metrics: members that answer, and are connected to no peer',
+  removed: 'by metrics: former members, which are still among the disconnected peers',
+  unhealthy: 'by metrics: pods whose /health fails; * for all',
+  unnamed: 'by metrics: pods whose member the status does not name',
+  silenceLeft: 'by metrics: for how much longer silence denies',
+  lockedOut: 'by metrics: the guard has seen a quorum with the etcd client',
   message: 'the message is part of what is expected',
 };
 

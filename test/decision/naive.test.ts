@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decide } from '../../src/decision/decide.ts';
+import { isLeader } from '../../src/decision/cluster-view.ts';
+import { decide, getClusterView } from '../../src/decision/decide.ts';
 import { REASONS, type Situation } from '../../src/decision/situation.ts';
 import type { Decision } from '../../src/decision/verdict.ts';
 import { decideNaively, type Core } from './naive.ts';
@@ -8,6 +9,7 @@ import {
   deletedOwnerScenes,
   founderScenes,
   lostNodeScenes,
+  metricsScenes,
   neverStartedScenes,
   scenes,
   smallScenes,
@@ -175,6 +177,24 @@ test('both implementations agree on a pod that has never started', () => {
     { numRuns: countCases(3_000) },
   );
   expect([...sizes]).toEqual(expect.arrayContaining([1, 2, 3, 5]));
+}, 600_000);
+
+test('both implementations agree on an etcd cluster that is asked by its metrics', () => {
+  const seen = new Set<string>();
+  fc.assert(
+    fc.property(metricsScenes, (scene) => {
+      for (const situation of listStages(scene)) {
+        const real = toComparable(toCore(decide(situation)));
+        expect(real).toEqual(toComparable(decideNaively(situation)));
+        expect(real.kind).not.toBe('handOff');
+        if (!('member' in real) || situation.request.dryRun) continue;
+        seen.add(`${isLeader(getClusterView(situation), real.member) ? 'leader' : 'other'}: ${real.reason}`);
+      }
+    }),
+    { numRuns: countCases(3_000) },
+  );
+  const ofLeader = ['leader: LeaderProtected', 'leader: Spared', 'leader: QuorumAtRisk'];
+  expect([...seen]).toEqual(expect.arrayContaining([...ofLeader, 'other: Spared', 'other: Unverifiable']));
 }, 600_000);
 
 function formatTable(seen: ReadonlyMap<string, number>): string {

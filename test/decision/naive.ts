@@ -626,7 +626,8 @@ function judgeLeader(o: ObservedSituation, id: MemberId, after: After, alone: bo
 function handOverIfProven(o: ObservedSituation, id: MemberId, after: After): Core | null {
   const to = findCandidate(o, after);
   if (to === null || !isProofValid(o, id, after)) return null;
-  if (o.s.request.dryRun) return decideAsFollower(o, id, after);
+  // Clause "Asking by metrics": etcd transfers leadership itself.
+  if (o.s.request.dryRun || o.guard.access === 'metrics') return decideAsFollower(o, id, after);
   return { kind: 'handOff', reason: getFollowerReason(o, id, after), to };
 }
 

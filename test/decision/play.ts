@@ -114,7 +114,8 @@ function getLeaderAfter(
   return move === 'leaderless' ? null : to;
 }
 
-function report(
+/** Formats the end of a review as the expected lines of a text case. */
+export function report(
   description: Description,
   { situation, verdict }: { readonly situation: Situation; readonly verdict: Verdict },
   steps: readonly string[],

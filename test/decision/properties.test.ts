@@ -7,7 +7,7 @@ import { formatOperatorWarning } from '../../src/decision/operator.ts';
 import { isAllowedAsOperator } from '../../src/decision/operator.ts';
 import type { Answer, ListedMember, ProofAnswer, Situation, StatusAnswer } from '../../src/decision/situation.ts';
 import type { Allow, Decision, Verdict } from '../../src/decision/verdict.ts';
-import { scenes, type Scene } from './random-situation.ts';
+import { metricsScenes, scenes, type Scene } from './random-situation.ts';
 import { countCases } from '../fuzz/random.ts';
 
 const RUNS = countCases(3_000);
@@ -87,6 +87,19 @@ describe('every decision', () => {
       expect(decision.pods.filter((pod) => !known.has(pod))).toEqual([]);
       expect(decision.pods.filter((pod) => scene.answers.get(pod)?.kind !== 'status')).toEqual([]);
     });
+  });
+});
+
+describe('every decision by metrics', () => {
+  test('refuses with a next step, and mentions nothing that needs credentials or that metrics lack', () => {
+    const property = fc.property(metricsScenes, (scene) => {
+      const { kind, message, warnings } = getVerdict(scene);
+      expect(message).toMatch(kind === 'allow' ? /^.+$/ : /^(.+\w\)*\.\n)+Next: \w/);
+      expect([message, ...warnings].join('\n')).not.toMatch(
+        /undefined|null|\?|f{16}|\bterm\b|cluster id|spec\.members|handoff|etcd-guard replace/,
+      );
+    });
+    fc.assert(property, { numRuns: RUNS });
   });
 });
 

@@ -1,14 +1,15 @@
 import * as fc from 'fast-check';
-import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
-import type {
-  Answer,
-  Caller,
-  ListedMember,
-  OperatorCheck,
-  PodFacts,
-  ProofAnswer,
-  Reservation,
-  Situation,
+import { parseMemberId, UNNAMED_LEADER, type MemberId } from '../../src/decision/member-id.ts';
+import {
+  NO_CLUSTER_ID,
+  type Answer,
+  type Caller,
+  type ListedMember,
+  type OperatorCheck,
+  type PodFacts,
+  type ProofAnswer,
+  type Reservation,
+  type Situation,
 } from '../../src/decision/situation.ts';
 
 /** Now, in every random situation. */
@@ -285,6 +286,49 @@ export const strandedFounderScenes = sceneSketches(weighted([1, 3])).map((sketch
     ),
   }),
 );
+
+/** etcd is asked by its metrics, and the target often leads. */
+export const metricsScenes = fc
+  .tuple(sceneSketches(weighted([1, 1], [1, 2], [6, 3], [3, 5])), fc.boolean(), fc.boolean())
+  .map(([sketch, isForLeader, isListEstimated]) => {
+    const target = isForLeader ? sketch.leader % sketch.voters : sketch.target;
+    const scene = buildScene({ ...sketch, target, handOff: 'none', neverSawQuorum: false, standIns: false });
+    return toMetricsScene(scene, isListEstimated);
+  });
+
+/** Removes what metrics don't have: the term, cluster ids, alarms, addresses, and the id of a leader that is silent. */
+function toMetricsScene({ situation, answers, proof }: Scene, isListEstimated: boolean): Scene {
+  const answeringIds = new Set([...answers.values()].flatMap((one) => (one.kind === 'status' ? one.id : [])));
+  const toIdentity = ({ leader }: { readonly leader: MemberId | null }) => ({
+    clusterId: NO_CLUSTER_ID,
+    leader: leader === null || answeringIds.has(leader) ? leader : UNNAMED_LEADER,
+  });
+  const toAnswer = (answer: Answer): Answer => {
+    if (answer.kind !== 'status') return answer;
+    const { hasCorruptAlarmWithoutMember: _, memberList, ...rest } = answer;
+    return {
+      ...rest,
+      ...toIdentity(answer),
+      memberList: memberList?.map((member) => ({ ...member, clientAddresses: [], hosts: [] })) ?? null,
+      term: null,
+      corrupt: [],
+      fromMetrics: { isListEstimated, silentPeers: [] },
+    };
+  };
+  const toProof = ({ statusAfterRead: status, ...rest }: ProofAnswer): ProofAnswer => ({
+    ...rest,
+    statusAfterRead: rest.served && status !== null ? { ...status, ...toIdentity(status) } : null,
+  });
+  const pods = situation.pods.map(({ dataRecord, ...one }) => ({
+    ...one,
+    ...(dataRecord && { dataRecord: { ...dataRecord, clusterId: NO_CLUSTER_ID } }),
+  }));
+  return {
+    situation: { ...situation, pods, guards: situation.guards.map((guard) => ({ ...guard, access: 'metrics' })) },
+    answers: new Map(Array.from(answers, ([name, answer]) => [name, toAnswer(answer)])),
+    proof: new Map(Array.from(proof, ([name, answer]) => [name, toProof(answer)])),
+  };
+}
 
 /** What the record above generates. */
 interface SceneSketch {

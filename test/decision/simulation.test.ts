@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_SURROUNDINGS, FULL_DESIGN, type Design, type Surroundings } from './simulated-guard.ts';
-import { BrokenError, simulate } from './simulation.ts';
+import { BrokenError, simulate, simulateAsync, type Outcome } from './simulation.ts';
 import { countCases } from '../fuzz/random.ts';
 
 /** SIMULATION_SEED replays one run. */
@@ -276,6 +276,51 @@ test('the simulation produces enough allowed deletions, refusals and hand-offs',
   expect(totals.handOffs).toBeGreaterThan(20);
   expect(totals.resumed).toBeGreaterThan(0);
 }, 60_000);
+
+describe('an etcd cluster that is asked by its metrics', { timeout: 600_000 }, () => {
+  const exact = { ...DEFAULT_SURROUNDINGS, metrics: 'exact' } as const;
+
+  /** Throws if a run breaks the design. Returns a function that sums a count over all runs. */
+  async function simulateAll(runs: readonly number[], design: Design, surroundings: Surroundings) {
+    const outcomes: Outcome[] = [];
+    for (const seed of runs) {
+      const outcome = await simulateAsync(seed, design, surroundings).catch((error: unknown) => {
+        throw error instanceof BrokenError ? new BrokenError(`seed ${seed}: ${error.message}`) : error;
+      });
+      outcomes.push(outcome);
+    }
+    return (count: (outcome: Outcome) => number) => outcomes.reduce((sum, outcome) => sum + count(outcome), 0);
+  }
+
+  test.each([
+    ['an exact member list', exact],
+    ['an estimated member list', { ...exact, metrics: 'estimated' }],
+  ] as const)('keeps its quorum, and loses its leader only to an eviction, with %s', async (_, surroundings) => {
+    const sum = await simulateAll(seeds(RUNS / 5), FULL_DESIGN, surroundings);
+    expect(sum(({ reasons }) => reasons.get('Spared') ?? 0)).toBeGreaterThan(RUNS / 10);
+    expect(sum(({ reasons }) => reasons.get('NothingToLose') ?? 0)).toBeGreaterThan(RUNS / 100);
+    expect(sum(({ transfers }) => transfers)).toBeGreaterThan(RUNS / 100);
+    expect(sum(({ handOffs }) => handOffs)).toBe(0);
+  });
+
+  test('keeps its quorum if its leader is killed without a leadership transfer', async () => {
+    const sum = await simulateAll(seeds(RUNS / 10), FULL_DESIGN, { ...exact, noSigterm: true });
+    expect(sum(({ endedLeaders }) => endedLeaders)).toBeGreaterThan(RUNS / 200);
+    expect(sum(({ transfers }) => transfers)).toBe(0);
+  });
+
+  test.each([
+    ['proof', 49, /count no more/],
+    ['ledger', 10, /count no more/],
+    ['leaderRead', 163, /count no more/],
+    ['leaderRead', 205, /is deleted and leads/],
+  ] as const)('is not safe without %s (seed %i)', async (part, seed, violation) => {
+    await simulateAsync(seed, FULL_DESIGN, exact);
+    // After a change of the simulation, the search names a seed that fails.
+    if (SEARCH > 0) await simulateAll(seeds(SEARCH), { ...FULL_DESIGN, [part]: false }, exact);
+    await expect(simulateAsync(seed, { ...FULL_DESIGN, [part]: false }, exact)).rejects.toThrow(violation);
+  });
+});
 
 describe('each part of the design is needed', () => {
   test.each(['proof', 'ledger', 'keep', 'restore'] as const)(

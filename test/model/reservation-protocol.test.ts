@@ -48,6 +48,7 @@ describe('the reservation protocol, explored exhaustively', { timeout: TIMEOUT_M
       ['two requests, with hand-offs', {}],
     ]),
     ['members on nodes that reboot after their drain', { ...NO_HAND_OFFS, reboots: 'cordoned' }],
+    ['an etcd that is asked by its metrics, whose leader only an eviction may take', { byMetrics: true }],
     ['elections at any time', { handOffs: false, elections: true }],
   ])("never allows too many deletions, nor the leader's: %s", (_, surroundings, protocol = {}) => {
     const { counterexample, states } = run(protocol, surroundings);
@@ -148,6 +149,43 @@ describe('the candidate of a hand-off', () => {
     expect(findCandidateLoss({ protectsCandidate: false, leaderStays: false })?.at(-1)).toBe(
       'etcd-1 leads and may go at any moment',
     );
+  });
+});
+
+describe('an etcd that is asked by its metrics', { timeout: TIMEOUT_MS }, () => {
+  const byMetrics = { byMetrics: true, timePasses: false };
+
+  test.each<[string, Partial<Protocol>]>([
+    ['nothing is reserved', { reservesFirst: false }],
+    ['the ledger is written without compare-and-swap', { compareAndSwap: false }],
+    ['a terminating member counts as healthy', { seesTerminating: false }],
+  ])("loses its quorum after the leader's eviction if %s", (_, protocol) => {
+    const { counterexample } = run(protocol, byMetrics, ['request 0 for etcd-0']);
+    expect(counterexample).toContain('0 finds etcd-0 spared');
+    expect(counterexample?.at(-1)).toBe('etcd-0 and etcd-1 are away or may go at any moment');
+  });
+
+  /** Of five voters, one has a permit. Returns how a request for the other one ends in a violation, or null. */
+  function findLoss(protocol: Partial<Protocol>, first: number, second: number): readonly string[] | null {
+    const model = buildModel(protocol, { ...byMetrics, voters: 5 });
+    const start = walk(model, [...listAllowSteps(first), `request 1 for etcd-${second}`]);
+    // The first leader stays until the second request is allowed.
+    const isTaken = (label: string, { requests }: State) =>
+      requests[1]?.review === null || first !== 0 ? !label.startsWith('request') : label.startsWith('1 ');
+    const listSteps = (state: State) => model.listSteps(state).filter(({ label }) => isTaken(label, state));
+    return explore({ ...model, start, listSteps }, LIMIT).counterexample;
+  }
+
+  test("allows no other deletion once the leader's is allowed, because any member may succeed the leader", () => {
+    expect(findLoss({}, 0, 1)).toBeNull();
+    expect(findLoss({ leaderStays: false }, 0, 1)?.at(-1)).toBe('etcd-1 leads and may go at any moment');
+  });
+
+  test('may transfer leadership to a follower whose deletion was allowed earlier, which is a remaining risk', () => {
+    expect(findLoss({}, 1, 0)?.slice(-2)).toEqual([
+      'etcd-0 transfers leadership to etcd-1',
+      'etcd-1 leads and may go at any moment',
+    ]);
   });
 });
 

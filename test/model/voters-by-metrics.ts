@@ -24,7 +24,7 @@ interface Peer {
 const FOLLOWER: Peer = { role: 'voter', works: true, link: 'connected', pod: 'follows' };
 const DEAD: Peer = { role: 'voter', works: false, link: 'disconnected', pod: 'silent' };
 
-export const PEERS = {
+const PEERS = {
   follower: FOLLOWER,
   'follower that etcd-guard does not reach': { ...FOLLOWER, pod: 'silent' },
   'follower that the leader counts as disconnected': { ...FOLLOWER, link: 'disconnected' },
@@ -32,6 +32,7 @@ export const PEERS = {
   'voter that has just been cut off': { ...FOLLOWER, works: false },
   'voter that has just frozen': { ...DEAD, link: 'connected' },
   'voter that is cut off': { ...DEAD, pod: 'leaderless' },
+  'voter that is cut off, and has not learned of its promotion': { ...DEAD, pod: 'leaderless', mistakesRole: true },
   'dead voter': DEAD,
   'dead voter whose pod is missing': { ...DEAD, pod: 'missing' },
   learner: { ...FOLLOWER, role: 'learner' },
@@ -43,17 +44,19 @@ export const PEERS = {
 } as const satisfies Record<string, Peer>;
 
 /** The peers that docs/dev/decision.md names as the remaining risks of asking by metrics. */
-export const MISLEADING_PEERS = {
+const MISLEADING_PEERS = {
   'dead voter for which the replicas have no room': { ...DEAD, pod: 'none' },
   'learner that reports itself as a voter': { ...FOLLOWER, role: 'learner', mistakesRole: true },
   'dead voter that the leader has not tried yet': { ...DEAD, link: 'untried' },
   'unreachable follower that the leader counts as disconnected': { ...FOLLOWER, link: 'disconnected', pod: 'silent' },
-  'voter that was cut off before it learned of its promotion': { ...DEAD, pod: 'leaderless', mistakesRole: true },
+  'voter that has just been cut off, before it learned of its promotion': { ...FOLLOWER, works: false, mistakesRole: true },
 } as const satisfies Record<string, Peer>;
 
 const ALL_PEERS = { ...PEERS, ...MISLEADING_PEERS };
 
 export type PeerKind = keyof typeof ALL_PEERS;
+
+export const USUAL_KINDS = Object.keys(PEERS).filter((kind): kind is keyof typeof PEERS => kind in PEERS);
 
 export interface Search {
   readonly kinds: readonly PeerKind[];

@@ -1,0 +1,75 @@
+import type { MemberId } from '../../src/decision/member-id.ts';
+import { MAX_METRICS_SILENCE_MS } from '../../src/decision/metrics-silence.ts';
+import { NO_CLUSTER_ID, type Situation, type StatusAnswer } from '../../src/decision/situation.ts';
+import type { MemberMetrics } from '../../src/etcd/metrics/page.ts';
+import { buildCluster, getId, parseMillis, Words } from './described-cluster.ts';
+import type { Description } from './dsl.ts';
+import { reviewByMetrics, UNHEALTHY, type ReadPod } from './metrics-review.ts';
+import { report } from './play.ts';
+
+/** Like `play`, for a description with the word `metrics`. The real `askByMetrics` reads the members' metrics. */
+export async function playByMetrics(description: Description): Promise<string> {
+  const words = new Words(description);
+  const cluster = buildCluster(description);
+  const answers = cluster.answers(cluster.leader);
+  const pods = [...answers.keys()];
+  const answeringIds = [...answers.values()].flatMap((answer) => (answer.kind === 'status' ? answer.id : []));
+  const readPod: ReadPod = (pod, round) => {
+    const answer = answers.get(pod);
+    if (answer === undefined) throw new Error(`there is no pod ${pod}`);
+    if (answer.kind !== 'status') {
+      const kind = answer.kind === 'error' ? 'error' : 'unreachable';
+      return { ok: false, failure: { kind, cause: answer.cause, connection: 'lost' } };
+    }
+    const isHealthy = answer.leader !== null && !words.isListed('unhealthy', pod) && !words.isListed('unhealthy', '*');
+    if (round === 'readIfHealthy' && !isHealthy) return UNHEALTHY;
+    return { ok: true, value: toMetrics(words, answer, answeringIds) };
+  };
+  const { steps, ...review } = await reviewByMetrics(toSituation(words, cluster.situation), readPod, {
+    lastPods: new Map(pods.flatMap((pod) => (words.isListed('unnamed', pod) ? [] : [[getId(pod), pod]]))),
+    readSize: async () => Math.max(pods.length, Number(words.text('replicas'))),
+  });
+  return report(description, review, steps);
+}
+
+/** Returns the situation with the guard that auto-protect creates without credentials. */
+function toSituation(words: Words, situation: Situation): Situation {
+  const left = words.text('silenceLeft');
+  const remainingSilenceMs = left === null ? MAX_METRICS_SILENCE_MS : parseMillis(left);
+  return {
+    ...situation,
+    guards: situation.guards.map((guard) => ({
+      ...guard,
+      policy: { ...guard.policy, unknown: words.choice('unknown', ['AllowUntilSeen', 'Deny', 'Allow']) },
+      access: 'metrics',
+      lacksSecrets: true,
+      ...(!words.has('lockedOut') && { remainingSilenceMs }),
+    })),
+    pods: situation.pods.map(({ dataRecord, ...pod }) => ({
+      ...pod,
+      ...(dataRecord && { dataRecord: { ...dataRecord, clusterId: NO_CLUSTER_ID } }),
+    })),
+  };
+}
+
+function toMetrics(words: Words, answer: StatusAnswer, answeringIds: readonly MemberId[]): MemberMetrics {
+  const { id, leader, raftIndex, appliedIndex } = answer;
+  const list = answer.memberList ?? [];
+  const listIds = (key: string) => words.names(key).map(getId);
+  const isConnected = (peer: MemberId) =>
+    listIds('connected').includes(peer) || (answeringIds.includes(peer) && !listIds('disconnected').includes(peer));
+  const peers = list.flatMap((member) => (member.id === id ? [] : member.id));
+  const connectedPeers = listIds('disconnected').includes(id) ? [] : peers.filter(isConnected);
+  const hasList = words.choice('metrics', ['exact', 'estimated']) === 'exact';
+  return {
+    id,
+    isLeader: leader === id,
+    hasLeader: leader !== null,
+    isLearner: list.some((member) => member.id === id && member.learner),
+    raftIndex,
+    appliedIndex,
+    members: hasList ? list.map((member) => member.id) : null,
+    connectedPeers,
+    disconnectedPeers: [...peers.filter((peer) => !connectedPeers.includes(peer)), ...listIds('removed')],
+  };
+}
