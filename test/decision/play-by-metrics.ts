@@ -1,3 +1,4 @@
+import { decide } from '../../src/decision/decide.ts';
 import type { MemberId } from '../../src/decision/member-id.ts';
 import { MAX_METRICS_SILENCE_MS } from '../../src/decision/metrics-silence.ts';
 import { NO_CLUSTER_ID, type Situation, type StatusAnswer } from '../../src/decision/situation.ts';
@@ -29,7 +30,12 @@ export async function playByMetrics(description: Description): Promise<string> {
     lastPods: new Map(pods.flatMap((pod) => (words.isListed('unnamed', pod) ? [] : [[getId(pod), pod]]))),
     readSize: async () => Math.max(pods.length, Number(words.text('replicas'))),
   });
-  return report(description, review, steps);
+  const cause = words.text('ledger');
+  if (cause === null) return report(description, review, steps);
+  const situation = { ...review.situation, obstacle: { kind: 'LedgerUnavailable', cause } } as const;
+  const verdict = decide(situation);
+  if (verdict.kind !== 'allow' && verdict.kind !== 'deny') throw new Error(`no verdict but ${verdict.kind}`);
+  return report(description, { situation, verdict }, [...steps, 'could not reserve']);
 }
 
 /** Returns the situation with the guard that auto-protect creates without credentials. */

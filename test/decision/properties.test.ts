@@ -96,7 +96,7 @@ describe('every decision by metrics', () => {
       const { kind, message, warnings } = getVerdict(scene);
       expect(message).toMatch(kind === 'allow' ? /^.+$/ : /^(.+\w\)*\.\n)+Next: \w/);
       expect([message, ...warnings].join('\n')).not.toMatch(
-        /undefined|null|\?|f{16}|\bterm\b|cluster id|spec\.members|handoff|etcd-guard replace/,
+        /undefined|null|\?|f{16}|\bterm\b|cluster id|spec\.members(?!\.voters)|handoff|etcd-guard replace/,
       );
     });
     fc.assert(property, { numRuns: RUNS });

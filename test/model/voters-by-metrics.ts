@@ -49,7 +49,11 @@ const MISLEADING_PEERS = {
   'learner that reports itself as a voter': { ...FOLLOWER, role: 'learner', mistakesRole: true },
   'dead voter that the leader has not tried yet': { ...DEAD, link: 'untried' },
   'unreachable follower that the leader counts as disconnected': { ...FOLLOWER, link: 'disconnected', pod: 'silent' },
-  'voter that has just been cut off, before it learned of its promotion': { ...FOLLOWER, works: false, mistakesRole: true },
+  'voter that has just been cut off, before it learned of its promotion': {
+    ...FOLLOWER,
+    works: false,
+    mistakesRole: true,
+  },
 } as const satisfies Record<string, Peer>;
 
 const ALL_PEERS = { ...PEERS, ...MISLEADING_PEERS };
