@@ -277,20 +277,20 @@ test('the simulation produces enough allowed deletions, refusals and hand-offs',
   expect(totals.resumed).toBeGreaterThan(0);
 }, 60_000);
 
+/** Throws if a run breaks the design. Returns a function that sums a count over all runs. */
+async function simulateAll(runs: readonly number[], design: Design, surroundings: Surroundings) {
+  const outcomes: Outcome[] = [];
+  for (const seed of runs) {
+    const outcome = await simulateAsync(seed, design, surroundings).catch((error: unknown) => {
+      throw error instanceof BrokenError ? new BrokenError(`seed ${seed}: ${error.message}`) : error;
+    });
+    outcomes.push(outcome);
+  }
+  return (count: (outcome: Outcome) => number) => outcomes.reduce((sum, outcome) => sum + count(outcome), 0);
+}
+
 describe('an etcd cluster that is asked by its metrics', { timeout: 600_000 }, () => {
   const exact = { ...DEFAULT_SURROUNDINGS, metrics: 'exact' } as const;
-
-  /** Throws if a run breaks the design. Returns a function that sums a count over all runs. */
-  async function simulateAll(runs: readonly number[], design: Design, surroundings: Surroundings) {
-    const outcomes: Outcome[] = [];
-    for (const seed of runs) {
-      const outcome = await simulateAsync(seed, design, surroundings).catch((error: unknown) => {
-        throw error instanceof BrokenError ? new BrokenError(`seed ${seed}: ${error.message}`) : error;
-      });
-      outcomes.push(outcome);
-    }
-    return (count: (outcome: Outcome) => number) => outcomes.reduce((sum, outcome) => sum + count(outcome), 0);
-  }
 
   test.each([
     ['an exact member list', exact],

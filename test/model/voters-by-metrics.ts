@@ -87,13 +87,15 @@ export async function searchLosses({ kinds, maxPeers, hasExactList }: Search): P
   let reviews = 0;
   for (const peers of listClusters(kinds, maxPeers)) {
     const members = ['leader' as const, ...peers].map(toMember);
-    for (const target of listNeededMembers(members)) {
-      for (const hasStatus of [true, false]) {
-        reviews += 1;
-        const reason = await findAllowReason(members, target, { hasExactList, hasStatus });
-        const stored = hasStatus ? '' : ', without a status';
-        if (reason !== null) losses.push(`${target.kind} is ${reason}${stored}. Peers: ${peers.join(' + ')}`);
-      }
+    const requests = listNeededMembers(members).flatMap((target) => [
+      { target, hasStatus: true },
+      { target, hasStatus: false },
+    ]);
+    reviews += requests.length;
+    for (const { target, hasStatus } of requests) {
+      const reason = await findAllowReason(members, target, { hasExactList, hasStatus });
+      const stored = hasStatus ? '' : ', without a status';
+      if (reason !== null) losses.push(`${target.kind} is ${reason}${stored}. Peers: ${peers.join(' + ')}`);
     }
   }
   return { reviews, losses };
