@@ -26,14 +26,19 @@ export interface MetricsReview {
 }
 
 /** Reviews a request with the real `askByMetrics`, in a cluster that does not change meanwhile. */
-export async function reviewByMetrics(start: Situation, readPod: ReadPod, hints: MetricsHints): Promise<MetricsReview> {
+export async function reviewByMetrics(
+  start: Situation,
+  readPod: ReadPod,
+  hints: Omit<MetricsHints, 'pods'>,
+): Promise<MetricsReview> {
   const steps: string[] = [];
   const runRound = (round: keyof MetricsClient) => (endpoints: readonly MemberEndpoint[]) => {
     const pods = endpoints.map(({ pod }) => pod);
     steps.push(round === 'read' ? 'asked' : `checked the health of ${pods.join(' ')}`);
     return Promise.resolve(new Map(pods.map((pod) => [pod, readPod(pod, round)])));
   };
-  const etcd = askByMetrics({ read: runRound('read'), readIfHealthy: runRound('readIfHealthy') }, hints);
+  const client = { read: runRound('read'), readIfHealthy: runRound('readIfHealthy') };
+  const etcd = askByMetrics(client, { ...hints, pods: start.pods.map(({ name }) => name) });
   const endpoints = start.pods.map(({ name, address }) => ({ pod: name, address }));
   let situation = start;
   for (;;) {

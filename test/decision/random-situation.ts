@@ -321,6 +321,7 @@ function toMetricsScene({ situation, answers, proof }: Scene, isListEstimated: b
   });
   const pods = situation.pods.map(({ dataRecord, ...one }) => ({
     ...one,
+    setup: { container: 'etcd', statefulSet: 'etcd', etcdctl: { flags: [], hasUser: false } },
     ...(dataRecord && { dataRecord: { ...dataRecord, clusterId: NO_CLUSTER_ID } }),
   }));
   return {

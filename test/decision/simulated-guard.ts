@@ -419,11 +419,10 @@ export class SimulatedGuard {
     if (this.#shared.surroundings.metrics === undefined) return this.#askMembers();
     this.#askedAt = this.#shared.cluster.moment;
     this.#seenAt = this.#askedAt;
-    this.#metrics = new SimulatedMetrics(this.#shared, {
-      isOutOfReach: (member) => this.#isOutOfReach(member),
-      pause: () => this.#pause(),
-    });
-    return this.#metrics.ask(pods.map(({ name }) => name));
+    const reviewer = { isOutOfReach: (member: Member) => this.#isOutOfReach(member), pause: () => this.#pause() };
+    const names = pods.map(({ name }) => name);
+    this.#metrics = new SimulatedMetrics(this.#shared, reviewer, names);
+    return this.#metrics.ask();
   }
 
   #prove(pods: readonly string[]): Steps<ReadonlyMap<string, ProofAnswer>> {

@@ -26,13 +26,15 @@ interface Round {
 export class SimulatedMetrics {
   readonly #shared: SharedState;
   readonly #reviewer: Reviewer;
+  readonly #pods: readonly string[];
   readonly #etcd: EtcdCluster;
   readonly #rounds: Round[] = [];
   #onRound = (): void => undefined;
 
-  constructor(shared: SharedState, reviewer: Reviewer) {
+  constructor(shared: SharedState, reviewer: Reviewer, pods: readonly string[]) {
     this.#shared = shared;
     this.#reviewer = reviewer;
+    this.#pods = pods;
     const { members } = shared.cluster;
     const runRound = (kind: Round['kind']) => (endpoints: readonly MemberEndpoint[]) =>
       new Promise<ReadonlyMap<string, Reading>>((resolve) => {
@@ -43,12 +45,12 @@ export class SimulatedMetrics {
     const named = members.filter(() => !shared.random.oneIn(4));
     this.#etcd = askByMetrics(
       { read: runRound('read'), readIfHealthy: runRound('readIfHealthy') },
-      { lastPods: new Map(named.map(({ id, pod }) => [id, pod])), readSize: async () => members.length },
+      { pods, lastPods: new Map(named.map(({ id, pod }) => [id, pod])), readSize: async () => members.length },
     );
   }
 
-  ask(pods: readonly string[]): Steps<ReadonlyMap<string, Answer>> {
-    return this.#serveRounds(this.#etcd.ask(pods.map(toEndpoint), MEMBER_TIMEOUT_MS));
+  ask(): Steps<ReadonlyMap<string, Answer>> {
+    return this.#serveRounds(this.#etcd.ask(this.#pods.map(toEndpoint), MEMBER_TIMEOUT_MS));
   }
 
   prove(pods: readonly string[]): Steps<ReadonlyMap<string, ProofAnswer>> {
