@@ -30,6 +30,7 @@ export async function reviewByMetrics(
   start: Situation,
   readPod: ReadPod,
   hints: Omit<MetricsHints, 'pods'>,
+  skippedPods: readonly string[] = [],
 ): Promise<MetricsReview> {
   const steps: string[] = [];
   const runRound = (round: keyof MetricsClient) => (endpoints: readonly MemberEndpoint[]) => {
@@ -39,7 +40,9 @@ export async function reviewByMetrics(
   };
   const client = { read: runRound('read'), readIfHealthy: runRound('readIfHealthy') };
   const etcd = askByMetrics(client, { ...hints, pods: start.pods.map(({ name }) => name) });
-  const endpoints = start.pods.map(({ name, address }) => ({ pod: name, address }));
+  const endpoints = start.pods.flatMap(({ name, address }) =>
+    skippedPods.includes(name) ? [] : { pod: name, address },
+  );
   let situation = start;
   for (;;) {
     const decision = decide(situation);

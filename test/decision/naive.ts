@@ -637,7 +637,8 @@ function askDoubtful(o: ObservedSituation, after: After): Core | null {
     o.s.pods.some((pod) => pod.unready === true && listClaimedIds(o, pod).includes(id)) ||
     o.heard.some(({ status }) => status.id === id && status.clusterId === o.clusterId && getLag(o, status) > 0n);
   const mayBeEnough = after.members.length + after.laggards.length >= after.quorum;
-  return mayBeEnough && after.members.some(isInDoubt) ? askForProof(o, after) : null;
+  const hasDoubt = o.guard.access === 'metrics' || after.members.some(isInDoubt);
+  return mayBeEnough && hasDoubt ? askForProof(o, after) : null;
 }
 
 function canHandOff(o: ObservedSituation, id: MemberId, alone: boolean): boolean {

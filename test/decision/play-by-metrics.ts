@@ -3,6 +3,7 @@ import type { MemberId } from '../../src/decision/member-id.ts';
 import { MAX_METRICS_SILENCE_MS } from '../../src/decision/metrics-silence.ts';
 import { NO_CLUSTER_ID, type Situation, type StatusAnswer } from '../../src/decision/situation.ts';
 import type { MemberMetrics } from '../../src/etcd/metrics/page.ts';
+import type { MetricsHints } from '../../src/etcd/types.ts';
 import { buildCluster, getId, parseMillis, Words } from './described-cluster.ts';
 import type { Description } from './dsl.ts';
 import { reviewByMetrics, UNHEALTHY, type ReadPod } from './metrics-review.ts';
@@ -26,10 +27,12 @@ export async function playByMetrics(description: Description): Promise<string> {
     if (round === 'readIfHealthy' && !isHealthy) return UNHEALTHY;
     return { ok: true, value: toMetrics(words, answer, answeringIds) };
   };
-  const { steps, ...review } = await reviewByMetrics(toSituation(words, cluster.situation), readPod, {
+  const hints: Omit<MetricsHints, 'pods'> = {
     lastPods: new Map(pods.flatMap((pod) => (words.isListed('unnamed', pod) ? [] : [[getId(pod), pod]]))),
     readSize: async () => Math.max(pods.length, Number(words.text('replicas'))),
-  });
+  };
+  const start = toSituation(words, cluster.situation);
+  const { steps, ...review } = await reviewByMetrics(start, readPod, hints, words.names('skipped'));
   const cause = words.text('ledger');
   if (cause === null) return report(description, review, steps);
   const situation = { ...review.situation, obstacle: { kind: 'LedgerUnavailable', cause } } as const;
