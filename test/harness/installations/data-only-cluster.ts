@@ -3,7 +3,7 @@ import type { KubeClient } from '../kubernetes/kube-client.ts';
 import { allocateAddresses, type PodProcessesOptions } from '../kubernetes/pod-processes.ts';
 import { until } from '../processes/until.ts';
 import type { Barrier, ChartValues } from '../workloads/helm-etcd-chart.ts';
-import { HelmEtcd } from '../workloads/helm-etcd.ts';
+import { HelmEtcd, type HelmEtcdOptions } from '../workloads/helm-etcd.ts';
 import { AutoProtected } from './auto-protected.ts';
 import { Checkout } from './checkout.ts';
 
@@ -12,7 +12,7 @@ export const ALLOWED = 'allowed';
 export const PROTECTED = /Reason: DeletionProtected/;
 export const BARRIERS = ['a password', 'client certificates', 'a blocked port'] as const;
 
-export interface Setup extends ChartValues {
+export interface Setup extends ChartValues, Pick<HelmEtcdOptions, 'hasNodePerPod' | 'hasFirewall'> {
   readonly barrier: Barrier;
   /** The namespace also has an etcd cluster with full protection, so the webhooks are called. */
   readonly hasNeighbour?: boolean;

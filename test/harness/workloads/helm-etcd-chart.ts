@@ -28,7 +28,8 @@ export interface ChartValues {
 
 export interface ChartTarget {
   readonly name: string;
-  readonly nodeName: string;
+  /** Without it, the pods need a scheduler. */
+  readonly nodeName: string | undefined;
   readonly barrier: Barrier;
   /** The data of the Secret that has the release's name. */
   readonly secret: Readonly<Record<string, string>>;

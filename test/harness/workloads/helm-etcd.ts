@@ -1,3 +1,4 @@
+import { Etcd3 } from 'etcd3';
 import { execa } from 'execa';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,7 +8,7 @@ import { etcdEnvironment } from '../etcd/etcd-cluster.ts';
 import { bindClaim, getClaimName } from '../kubernetes/claims.ts';
 import type { KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import type { KubeObject } from '../kubernetes/kube-client.ts';
-import { startKubelet, type Kubelet, type RunningPod } from '../kubernetes/kubelet.ts';
+import { startKubelet, type RunningPod } from '../kubernetes/kubelet.ts';
 import { createCommandRunner, type PodProcessesOptions } from '../kubernetes/pod-processes.ts';
 import { CertificateAuthority } from '../network/certificates.ts';
 import { startAlias, startSilentListener, type Listener } from '../network/loopback.ts';
@@ -21,10 +22,12 @@ import {
   hasPassword,
   hasTls,
   listPodNames,
+  METRICS_PORT,
   ROOT_PASSWORD,
   type Barrier,
   type ChartValues,
 } from './helm-etcd-chart.ts';
+import { startNodePerPod } from './helm-etcd-nodes.ts';
 
 const CLIENT_PORT = 2379;
 const SLOW = { timeoutMs: 180_000, intervalMs: 500 };
@@ -43,6 +46,10 @@ export interface HelmEtcdOptions extends ChartValues, Pick<PodProcessesOptions, 
   /** The name of the release and of its objects. By default, `etcd`. */
   readonly name?: string;
   readonly barrier: Barrier;
+  /** Each pod gets a node of its own, and stays Pending while that is cordoned. */
+  readonly hasNodePerPod?: boolean;
+  /** `blockPort` can be used, although the ports are open at first. */
+  readonly hasFirewall?: boolean;
 }
 
 /**
@@ -64,7 +71,10 @@ export class HelmEtcd {
   readonly #firewall: Listener[] = [];
   #secret: Readonly<Record<string, string>> = { password: ROOT_PASSWORD };
   #values: ChartValues;
-  #kubelet: Kubelet | undefined;
+  #nodes: { stop(): Promise<void> } | undefined;
+  #needsLogin = false;
+  readonly #running = new Set<string>();
+  #fewestRunning = 0;
 
   private constructor(api: KubeApiserver, options: HelmEtcdOptions, directory: TemporaryDirectory) {
     this.name = options.name ?? 'etcd';
@@ -83,18 +93,23 @@ export class HelmEtcd {
   static async start(api: KubeApiserver, options: HelmEtcdOptions): Promise<HelmEtcd> {
     const etcd = new HelmEtcd(api, options, await createTemporaryDirectory('helm-etcd'));
     if (hasTls(etcd.barrier)) await etcd.#issueCertificate();
-    if (etcd.barrier === 'a blocked port') await etcd.#blockPort();
-    etcd.#kubelet = await startKubelet({ api, nodeName: etcd.nodeName, run: (pod) => etcd.#run(pod) });
+    if (etcd.barrier === 'a blocked port') await etcd.blockPort();
+    else if (options.hasFirewall) await etcd.openPort();
+    const run = (pod: KubeObject) => etcd.#run(pod);
+    etcd.#nodes = options.hasNodePerPod
+      ? startNodePerPod({ api, podsPath: etcd.#podsPath, getNodeName: (pod) => etcd.getNodeName(pod), run })
+      : await startKubelet({ api, nodeName: etcd.nodeName, run });
     await etcd.install();
-    for (const command of hasPassword(etcd.barrier) ? ENABLE_AUTHENTICATION : []) await etcd.#etcdctl(command);
-    await until('etcd takes a write', () => etcd.#etcdctl(`put owner ${etcd.nodeName}`));
+    if (hasPassword(etcd.barrier)) await etcd.enableAuthentication();
+    await until('etcd takes a write', () => etcd.etcdctl(`put owner ${etcd.nodeName}`));
     return etcd;
   }
 
   /** Installs or upgrades the release with these changes to its last values, and waits for the rollout. */
   async install(changes: Partial<ChartValues> = {}): Promise<void> {
     this.#values = { ...this.#values, ...changes };
-    const { name, nodeName, barrier } = this;
+    const { name, barrier } = this;
+    const nodeName = this.#options.hasNodePerPod ? undefined : this.nodeName;
     const objects = buildChartObjects({ name, nodeName, barrier, secret: this.#secret }, this.#values);
     const chart = this.#getPath('chart');
     await mkdir(join(chart, 'templates'), { recursive: true });
@@ -134,31 +149,97 @@ export class HelmEtcd {
 
   /** True if the pod's member has the key that was stored after the installation. */
   async hasData(pod = `${this.name}-0`): Promise<boolean> {
-    return (await until(`${pod} is read`, () => this.#etcdctl('get owner --print-value-only', pod))) === this.nodeName;
+    return (await until(`${pod} is read`, () => this.etcdctl('get owner --print-value-only', pod))) === this.nodeName;
+  }
+
+  async enableAuthentication(): Promise<void> {
+    for (const command of ENABLE_AUTHENTICATION) await this.etcdctl(command);
+    this.#needsLogin = true;
+  }
+
+  async disableAuthentication(): Promise<void> {
+    await this.etcdctl('auth disable');
+    this.#needsLogin = false;
+  }
+
+  /** Returns the pod whose member leads, as etcd tells a client that has logged in. */
+  findLeader(): Promise<string> {
+    return until(`${this.nodeName} has a leader`, async () => {
+      for (const pod of this.#running) {
+        // The fifth column is "is leader".
+        if ((await this.etcdctl('endpoint status', pod)).split(', ')[4] === 'true') return pod;
+      }
+      return undefined;
+    });
+  }
+
+  async moveLeader(pod: string): Promise<void> {
+    await until(`${pod} leads`, async () => {
+      const leader = await this.findLeader();
+      if (leader !== pod) await this.etcdctl(`move-leader ${await this.#findMemberId(pod)}`, leader);
+      return leader === pod;
+    });
+  }
+
+  /** Raises an alarm for the pod's member by etcd's API, for which etcdctl has no command. */
+  async raiseAlarm(alarm: 'CORRUPT' | 'NOSPACE', pod: string): Promise<void> {
+    const memberID = BigInt(`0x${await this.#findMemberId(pod)}`).toString();
+    const read = (file: string) => Buffer.from(this.#secret[file] ?? '');
+    const client = new Etcd3({
+      hosts: this.#getClientUrl(pod),
+      ...(this.#needsLogin && { auth: { username: 'root', password: ROOT_PASSWORD } }),
+      ...(hasTls(this.barrier) && {
+        credentials: { rootCertificate: read('ca.crt'), certChain: read('tls.crt'), privateKey: read('tls.key') },
+        // TLS does not allow an IP address as the server's name.
+        grpcOptions: { 'grpc.ssl_target_name_override': `${pod}.${this.name}` },
+      }),
+    });
+    await client.maintenance.alarm({ action: 'ACTIVATE', alarm, memberID }).finally(() => client.close());
+  }
+
+  /** Runs the work, and returns the lowest number of members that ran at any moment of it. */
+  async countFewestRunning(work: () => Promise<unknown>): Promise<number> {
+    this.#fewestRunning = this.#running.size;
+    await work();
+    return this.#fewestRunning;
+  }
+
+  async addMember(pod: string, { isLearner = false } = {}): Promise<void> {
+    const command = `member add ${pod} --peer-urls=http://${this.getHost(pod)}:2380 --learner=${isLearner}`;
+    await until(`${pod} is added to etcd`, () => this.etcdctl(command));
+  }
+
+  async promoteMember(pod: string): Promise<void> {
+    await until(`${pod} is promoted`, async () => this.etcdctl(`member promote ${await this.#findMemberId(pod)}`));
   }
 
   async removeMember(pod: string): Promise<void> {
     // etcd rejects a change of its members until they have been connected for five seconds.
     await until(`${pod} is removed from etcd`, async () => {
-      const line = (await this.#etcdctl('member list')).split('\n').find((one) => one.includes(` ${pod}, `));
-      return line === undefined || this.#etcdctl(`member remove ${line.split(',')[0]}`);
+      const id = await this.#findMemberId(pod);
+      return id === undefined || this.etcdctl(`member remove ${id}`);
     });
   }
 
   /** Adds the pod's member to etcd, and deletes the pod, so that a new one joins. Needs the state `existing`. */
-  async rejoin(pod: string): Promise<void> {
-    const command = `member add ${pod} --peer-urls=http://${this.getHost(pod)}:2380`;
-    await until(`${pod} is added to etcd`, () => this.#etcdctl(command));
+  async rejoin(pod: string, options: { readonly isLearner?: boolean } = {}): Promise<void> {
+    await this.addMember(pod, options);
     await this.#api.admin.delete(`/api/v1/namespaces/${this.namespace}/pods/${pod}`);
     await this.awaitRollout();
   }
 
-  /** Lets connections through that the barrier `a blocked port` has dropped. */
+  /** Lets etcd-guard's connections through. Needs a firewall, or the barrier `a blocked port`. */
   async openPort(): Promise<void> {
-    await this.#removeFirewall();
-    for (const pod of this.pods) {
-      this.#firewall.push(await startAlias(this.#getPodIp(pod), `${this.getHost(pod)}:${CLIENT_PORT}`));
-    }
+    await this.#setFirewall((pod, port) => startAlias(this.#getPodIp(pod), `${this.getHost(pod)}:${port}`));
+  }
+
+  /** Drops etcd-guard's connections, as a NetworkPolicy does. */
+  async blockPort(): Promise<void> {
+    await this.#setFirewall((pod, port) => startSilentListener(this.#getPodIp(pod), port));
+  }
+
+  getNodeName(pod: string): string {
+    return this.#options.hasNodePerPod ? `${this.namespace}-${pod}` : this.nodeName;
   }
 
   /** Returns the pod's latest etcd. */
@@ -173,8 +254,21 @@ export class HelmEtcd {
     return this.#options.getAddress(this.namespace, pod);
   }
 
+  /** Runs etcdctl against the pod's member, with the credentials that it needs. */
+  async etcdctl(command: string, pod = `${this.name}-0`): Promise<string> {
+    const args = [
+      `--endpoints=${this.#getClientUrl(pod)}`,
+      ...(hasTls(this.barrier) ? ['--cacert=ca.crt'] : []),
+      ...(this.barrier === 'client certificates' ? ['--cert=tls.crt', '--key=tls.key'] : []),
+      ...(this.#needsLogin ? [`--user=root:${ROOT_PASSWORD}`] : []),
+      ...command.split(' '),
+    ];
+    const options = { cwd: this.#directory.path, extendEnv: false, env: etcdEnvironment() };
+    return (await execa(requireBinary('etcdctl'), args, options)).stdout;
+  }
+
   async stop(): Promise<void> {
-    await this.#kubelet?.stop();
+    await this.#nodes?.stop();
     await this.#removeFirewall();
     await this.#directory.remove();
   }
@@ -183,17 +277,39 @@ export class HelmEtcd {
     return `/apis/apps/v1/namespaces/${this.namespace}/statefulsets/${this.name}`;
   }
 
+  get #podsPath(): string {
+    return `/api/v1/namespaces/${this.namespace}/pods?labelSelector=app.kubernetes.io/instance=${this.name}`;
+  }
+
+  #getClientUrl(pod: string): string {
+    return `${hasTls(this.barrier) ? 'https' : 'http'}://${this.getHost(pod)}:${CLIENT_PORT}`;
+  }
+
+  async #findMemberId(pod: string): Promise<string | undefined> {
+    const lines = (await this.etcdctl('member list')).split('\n');
+    return lines.find((line) => line.includes(` ${pod}, `))?.split(',')[0];
+  }
+
+  #markStopped(pod: string): void {
+    this.#running.delete(pod);
+    this.#fewestRunning = Math.min(this.#fewestRunning, this.#running.size);
+  }
+
   #getPath(name: string): string {
     return join(this.#directory.path, name);
   }
 
-  /** Behind a blocked port, the pod reports another address than etcd's, so only the peers and etcdctl reach etcd. */
+  /** Behind a firewall, the pod reports another address than etcd's, so only the peers and etcdctl reach etcd. */
   #getPodIp(pod: string): string {
-    return this.getHost(this.barrier === 'a blocked port' ? `firewall of ${pod}` : pod);
+    const hasFirewall = this.barrier === 'a blocked port' || this.#options.hasFirewall;
+    return this.getHost(hasFirewall ? `firewall of ${pod}` : pod);
   }
 
-  async #blockPort(): Promise<void> {
-    for (const pod of this.pods) this.#firewall.push(await startSilentListener(this.#getPodIp(pod), CLIENT_PORT));
+  async #setFirewall(listen: (pod: string, port: number) => Promise<Listener>): Promise<void> {
+    await this.#removeFirewall();
+    for (const pod of this.pods) {
+      for (const port of [CLIENT_PORT, METRICS_PORT]) this.#firewall.push(await listen(pod, port));
+    }
   }
 
   async #removeFirewall(): Promise<void> {
@@ -202,7 +318,9 @@ export class HelmEtcd {
 
   async #issueCertificate(): Promise<void> {
     const authority = await CertificateAuthority.create();
-    const names = this.pods.flatMap((pod) => [`${pod}.${this.name}`, this.getHost(pod)]);
+    // The cluster may grow.
+    const pods = listPodNames(this.name, Math.max(this.pods.length, 5));
+    const names = pods.flatMap((pod) => [`${pod}.${this.name}`, this.getHost(pod)]);
     const { cert, key } = await authority.issue({ commonName: 'etcd', names });
     const files = { 'ca.crt': authority.cert, 'tls.crt': cert, 'tls.key': key };
     this.#secret = { ...(hasPassword(this.barrier) && this.#secret), ...files };
@@ -216,28 +334,21 @@ export class HelmEtcd {
     const { getAddress } = this.#options;
     const running = await createCommandRunner(this.#api, { getAddress, claimsDirectory: this.#getPath('claims') })(pod);
     this.#processes.set(name, running.process);
-    return { ...running, podIP: this.#getPodIp(name) };
+    this.#running.add(name);
+    void running.process.exit.then(() => this.#markStopped(name));
+    const stop = (graceMs: number) => {
+      this.#markStopped(name);
+      return running.stop(graceMs);
+    };
+    return { ...running, stop, podIP: this.#getPodIp(name) };
   }
 
   #listPods(): Promise<readonly KubeObject[]> {
-    const selector = `app.kubernetes.io/instance=${this.name}`;
-    return this.#api.admin.list(`/api/v1/namespaces/${this.namespace}/pods?labelSelector=${selector}`);
+    return this.#api.admin.list(this.#podsPath);
   }
 
   async #helm(...args: readonly string[]): Promise<void> {
     await execa(await findHelmBinary(), [...args, '-n', this.namespace, `--kubeconfig=${this.#api.kubeconfig}`]);
-  }
-
-  async #etcdctl(command: string, pod = `${this.name}-0`): Promise<string> {
-    const args = [
-      `--endpoints=${hasTls(this.barrier) ? 'https' : 'http'}://${this.getHost(pod)}:${CLIENT_PORT}`,
-      ...(hasTls(this.barrier) ? ['--cacert=ca.crt'] : []),
-      ...(this.barrier === 'client certificates' ? ['--cert=tls.crt', '--key=tls.key'] : []),
-      ...(hasPassword(this.barrier) ? [`--user=root:${ROOT_PASSWORD}`] : []),
-      ...command.split(' '),
-    ];
-    const options = { cwd: this.#directory.path, extendEnv: false, env: etcdEnvironment() };
-    return (await execa(requireBinary('etcdctl'), args, options)).stdout;
   }
 }
 
