@@ -46,6 +46,11 @@ const NIGHTLY_FILES = new Set(
     // They need most of a CPU, and the unit tests of test/webhook and test/serve cover flow control.
     'e2e/busy-deletions',
     'e2e/overload',
+    // They take minutes, and e2e/by-metrics/protection covers the protection itself.
+    'e2e/by-metrics/credentials',
+    'e2e/by-metrics/members',
+    'e2e/by-metrics/operations',
+    'e2e/by-metrics/silence',
     // They take minutes, and e2e/data-only/accidents covers the protection itself.
     'e2e/data-only/full-protection',
     'e2e/data-only/mistakes',
