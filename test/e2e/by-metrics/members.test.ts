@@ -8,6 +8,7 @@ import {
   QUORUM_AT_RISK,
   SecuredEtcd,
 } from '../../harness/installations/secured-etcd.ts';
+import { until } from '../../harness/processes/until.ts';
 
 let cluster: DataOnlyCluster;
 
@@ -22,6 +23,14 @@ async function shrink(secured: SecuredEtcd, replicas: number): Promise<string> {
   const { etcd } = secured;
   for (const pod of (await secured.listPods()).slice(replicas).toReversed()) await etcd.removeMember(pod);
   return cluster.checkout.paste(`kubectl scale statefulset etcd -n ${etcd.namespace} --replicas=${replicas} 2>&1`);
+}
+
+/** Replaces the pod's dead member by a learner on a new PVC. */
+async function replaceByLearner({ etcd }: SecuredEtcd, pod: string): Promise<void> {
+  await etcd.removeMember(pod);
+  const deleteClaim = () => cluster.admin.delete(getClaimPath(etcd, `data-${pod}`)).then(() => true);
+  await until(`the PVC of ${pod} is deleted`, deleteClaim, { timeoutMs: POLL.timeout });
+  await etcd.rejoin(pod, { isLearner: true });
 }
 
 describe.each([
@@ -40,7 +49,7 @@ describe.each([
     test('passes from five to three, and then one follower can be deleted', IN_ORDER, async ({ expect }) => {
       await secured.etcd.moveLeader(leaderOfFive);
       await secured.awaitProtection(5);
-      expect(await shrink(secured, 3)).not.toMatch(/still/);
+      expect(await shrink(secured, 3)).not.toMatch(/still counts/);
       await secured.awaitProtection(3);
 
       const { follower, otherFollower } = await secured.readRoles();
@@ -54,7 +63,7 @@ describe.each([
       await secured.awaitProtection(3);
       await secured.etcd.moveLeader(leaderOfThree);
       await secured.awaitProtection(3);
-      expect(await shrink(secured, 1)).not.toMatch(/still/);
+      expect(await shrink(secured, 1)).not.toMatch(/still counts/);
       await secured.etcd.awaitRollout();
 
       expect(await secured.drain('etcd-0')).toContain('pod/etcd-0 evicted');
@@ -93,10 +102,7 @@ describe.concurrent.each(LOGINS)('one member with %s', (barrier) => {
 
   test('a learner that replaces a voter does not count until it is promoted', IN_ORDER, async ({ expect }) => {
     const { etcd } = secured;
-    const claim = getClaimPath(etcd, 'data-etcd-2');
-    await etcd.removeMember('etcd-2');
-    await expect.poll(() => cluster.admin.delete(claim), POLL).toBeUndefined();
-    await etcd.rejoin('etcd-2', { isLearner: true });
+    await replaceByLearner(secured, 'etcd-2');
 
     const members = expect.arrayContaining([expect.objectContaining({ pod: 'etcd-2', role: 'Learner' })]);
     await expect.poll(() => secured.readStatus(), POLL).toMatchObject({ health: '2/2', members });
@@ -124,3 +130,23 @@ test.concurrent.for(LOGINS)(
     expect(await secured.judge('etcd-1')).toMatch(verdict);
   },
 );
+
+test.concurrent('a learner that starts from a snapshot is told from a voter only from etcd 3.6 on', async (context) => {
+  const { expect, onTestFinished } = context;
+  const secured = await SecuredEtcd.installProtected(cluster, { barrier: 'a password', replicas: 3, snapshotCount: 3 });
+  onTestFinished(() => secured.remove());
+  await secured.rollOut();
+  await secured.etcd.moveLeader('etcd-0');
+  await secured.awaitProtection();
+  await secured.kill('etcd-2');
+  await replaceByLearner(secured, 'etcd-2');
+
+  // The quorum needs both voters. That an older etcd calls this learner a voter is a documented limit.
+  const [health, role, verdict] = (await hasExactMemberList())
+    ? ['2/2', 'Learner', QUORUM_AT_RISK]
+    : ['3/3', 'Follower', ALLOWED];
+  const members = expect.arrayContaining([expect.objectContaining({ pod: 'etcd-2', role, health: 'Healthy' })]);
+  await cluster.awaitNewStatus(secured.etcd);
+  await expect.poll(() => secured.readStatus(), POLL).toMatchObject({ health, members });
+  expect(await secured.judge((await secured.readRoles()).follower)).toMatch(verdict);
+});

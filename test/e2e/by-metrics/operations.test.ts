@@ -68,7 +68,7 @@ describe.each([1, 2, 3])('everyday operations with replicas=%i', (replicas) => {
       const { leader } = await secured.readRoles();
       await secured.kubectl('label statefulset etcd etcd-guard.io/protect=disabled');
       await waitUntilGone(cluster, getGuardPath(secured.etcd), POLL.timeout);
-      await expect.poll(() => cluster.admin.tryDelete(secured.getPodPath(leader)), POLL).toBe('');
+      await expect.poll(() => secured.judge(leader), POLL).toBe(ALLOWED);
 
       await secured.kubectl('label statefulset etcd etcd-guard.io/protect-');
       await secured.awaitProtection();
@@ -130,7 +130,7 @@ describe.concurrent.each(LOGINS)('repairs of three members with %s', (barrier) =
   test('a NOSPACE alarm holds up no drain, and the leader stays protected', IN_ORDER, async ({ expect }) => {
     await secured.awaitProtection();
     const { leader, follower } = await secured.readRoles();
-    await secured.etcd.raiseAlarm('NOSPACE', follower);
+    await secured.etcd.raiseAlarm('Nospace', follower);
     await expect(secured.etcd.etcdctl('put probe 1')).rejects.toThrow('database space exceeded');
     expect(await secured.judge(leader)).toMatch(LEADER_PROTECTED);
     expect(await secured.judge(follower)).toBe(ALLOWED);
@@ -144,7 +144,7 @@ describe.concurrent.each(LOGINS)('repairs of three members with %s', (barrier) =
     await secured.awaitProtection();
     const { etcd } = secured;
     const { follower } = await secured.readRoles();
-    await etcd.raiseAlarm('CORRUPT', follower);
+    await etcd.raiseAlarm('Corrupt', follower);
     await expect.poll(() => secured.judge(follower), POLL).not.toBe(ALLOWED);
     for (const pod of etcd.pods) {
       const denial = await secured.judgeEviction(pod);

@@ -22,6 +22,8 @@ export interface ChartValues {
   readonly binaries?: string;
   /** Also serves `/metrics` and `/health` over plain HTTP on a port of their own, as kamaji-etcd does. */
   readonly metricsUrl?: boolean;
+  /** With a low value, a new member starts from a snapshot, as it does in any cluster that has run for long. */
+  readonly snapshotCount?: number;
   readonly whenScaled?: 'Retain' | 'Delete';
   readonly extraObjects?: readonly object[];
 }
@@ -75,7 +77,7 @@ export function buildChartObjects(target: ChartTarget, values: ChartValues): rea
 
 /** With a password, etcd's settings are variables, as in Bitnami's chart. Otherwise they are flags, as in kamaji-etcd. */
 function buildContainer({ name, barrier }: ChartTarget, values: ChartValues) {
-  const { replicas, state = 'new', binaries = '', metricsUrl = false } = values;
+  const { replicas, state = 'new', binaries = '', metricsUrl = false, snapshotCount } = values;
   const scheme = hasTls(barrier) ? 'https' : 'http';
   const peers = listPodNames(name, replicas).map((pod) => `${pod}=http://${pod}.${name}:2380`);
   const settings = Object.entries({
@@ -88,6 +90,7 @@ function buildContainer({ name, barrier }: ChartTarget, values: ChartValues) {
     'initial-cluster': peers.join(','),
     'initial-cluster-state': state,
     'bcrypt-cost': '4',
+    ...(snapshotCount !== undefined && { 'snapshot-count': String(snapshotCount) }),
     ...(metricsUrl && { 'listen-metrics-urls': `http://0.0.0.0:${METRICS_PORT}` }),
     ...(hasTls(barrier) && TLS_SETTINGS),
     ...(barrier === 'client certificates' && CLIENT_CERTIFICATE_SETTINGS),

@@ -182,7 +182,7 @@ export class HelmEtcd {
   }
 
   /** Raises an alarm for the pod's member by etcd's API, for which etcdctl has no command. */
-  async raiseAlarm(alarm: 'CORRUPT' | 'NOSPACE', pod: string): Promise<void> {
+  async raiseAlarm(alarm: 'Corrupt' | 'Nospace', pod: string): Promise<void> {
     const memberID = BigInt(`0x${await this.#findMemberId(pod)}`).toString();
     const read = (file: string) => Buffer.from(this.#secret[file] ?? '');
     const client = new Etcd3({
@@ -194,7 +194,7 @@ export class HelmEtcd {
         grpcOptions: { 'grpc.ssl_target_name_override': `${pod}.${this.name}` },
       }),
     });
-    await client.maintenance.alarm({ action: 'ACTIVATE', alarm, memberID }).finally(() => client.close());
+    await client.maintenance.alarm({ action: 'Activate', alarm, memberID }).finally(() => client.close());
   }
 
   /** Runs the work, and returns the lowest number of members that ran at any moment of it. */
