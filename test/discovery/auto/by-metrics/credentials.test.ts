@@ -88,6 +88,19 @@ describe('the metrics stay in use, and the status says that the credentials do n
   });
 });
 
+test('once silence has ended the metrics beside wrong credentials, the Event does not promise their return', async () => {
+  const site = await start('3.6');
+  applyInit(site);
+  site.metrics.reach = 'refuses';
+  await site.settle(200_000);
+  site.metrics.reach = 'answers';
+  await site.settle();
+  expect([site.access, site.events.find(({ reason }) => reason === 'MetricsLost')?.message]).toEqual([
+    'client',
+    expect.stringContaining('are not protected until etcd-guard can log in'),
+  ]);
+});
+
 test("beside a user's EtcdGuard with wrong settings, the automatic one is in charge until that sees a quorum", async () => {
   const site = await start('3.6');
   site.mayReadPassword = true;

@@ -69,10 +69,11 @@ describe.each(METRICS_VERSIONS)('on etcd %s', (version) => {
     ['has a disk that stalls', ({ metrics }) => metrics.reachByPod.set('etcd-2', 'stalls')],
   ])('a member that %s does not end the protection of the others', async (_, disturb) => {
     const site = await start(version);
+    const accesses = site.track(() => site.access);
     disturb(site);
     await site.settle(LONG_MS);
     const { outcome, message } = await site.delete('etcd-1');
-    expect([site.access, outcome]).toEqual(['metrics', expect.stringMatching(/QuorumAtRisk|Unverifiable/)]);
+    expect([...accesses, outcome]).toEqual(['metrics', expect.stringMatching(/QuorumAtRisk|Unverifiable/)]);
     expect(message).not.toContain('two minutes');
   });
 });

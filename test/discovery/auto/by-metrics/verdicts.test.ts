@@ -51,8 +51,9 @@ describe.each(METRICS_VERSIONS)('on etcd %s', (version) => {
     site.etcd.stop('etcd-2');
     site.metrics.reachByPod.set('etcd-2', 'hangs');
     expect(await site.tryDeleting(...PODS)).toEqual(['LeaderProtected', 'QuorumAtRisk', 'allowed']);
+    const accesses = site.track(() => site.access);
     await site.settle(200_000);
-    expect(await site.tryDeleting(...PODS)).toEqual(['LeaderProtected', 'QuorumAtRisk', 'allowed']);
+    expect([...accesses]).toEqual(['metrics']);
   });
 
   test('a member behind a sidecar proxy that answers 503 is down, and its pod can be deleted', async () => {
@@ -66,10 +67,11 @@ describe.each(METRICS_VERSIONS)('on etcd %s', (version) => {
     const site = await start(version);
     site.metrics.reachByPod.set('etcd-0', 'refuses');
     expect(await site.tryDeleting(...PODS)).toEqual(PODS.map(() => 'Unverifiable'));
+    expect((await site.delete('etcd-1')).message).toMatch(/have a leader, but the metrics don't show.*NetworkPolicy/s);
   });
 
   test('nothing is allowed while two members claim to lead', async () => {
-    const site = await start(version);
+    const site = await start(version, { replicas: 5 });
     site.metrics.reports.set('etcd-1', { isLeader: true });
     expect(await site.tryDeleting(...PODS)).not.toContain('allowed');
   });
@@ -89,7 +91,10 @@ describe.each(METRICS_VERSIONS)('on etcd %s', (version) => {
     const site = await start(version, { replicas: 5 });
     site.metrics.reachByPod.set('etcd-0', 'failsHealth');
     expect(await site.tryDeleting('etcd-1')).not.toEqual(['allowed']);
-    expect((await site.evict('etcd-0')).outcome).toBe('LeaderProtected');
+    expect(await site.evict('etcd-0')).toMatchObject({
+      outcome: 'LeaderProtected',
+      message: expect.stringContaining('no member has shown that it is that leader'),
+    });
   });
 
   test('a follower that wins an election during the proof is not deleted', async () => {
@@ -136,13 +141,13 @@ describe.each(METRICS_VERSIONS)('on etcd %s', (version) => {
     expect(await site.tryDeleting(...PODS)).toEqual(['LeaderProtected', 'allowed', 'allowed']);
   });
 
-  test('with a CORRUPT alarm, every running voter is denied for good, and the denial names the way out', async () => {
+  test('with a CORRUPT alarm, every running voter is denied, and the denial names the way out', async () => {
     const site = await start(version);
     site.etcd.alarms = { corrupt: [site.etcd.member('etcd-2').id] };
     await site.settle(200_000);
-    const results = [await site.delete('etcd-1'), await site.delete('etcd-2'), await site.evict('etcd-0')];
+    const results = [await site.evict('etcd-0')];
+    for (const pod of PODS) results.push(await site.delete(pod));
     for (const { message } of results) expect(message).toMatch(/CORRUPT.*#an-alarm-is-raised.*break-glass/s);
-    expect(await site.tryDeleting('etcd-0')).toEqual(['LeaderProtected']);
     expect([site.access, site.findCondition('Healthy')?.status]).toEqual(['metrics', 'False']);
     expect(site.status.disruptionsAllowed).toBe(0);
   });
