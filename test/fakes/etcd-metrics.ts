@@ -63,18 +63,19 @@ export class FakeMetrics implements MetricsClient {
   #answer(page: 'metrics' | 'health', { pod, address }: MemberEndpoint): Outcome<MemberMetrics> {
     if (address === null) return { ok: false, failure: NO_ADDRESS };
     this.addresses.add(address);
-    const etcd = this.#getEtcd();
     const reach = this.reachByPod.get(pod) ?? this.reach;
-    if (reach !== 'answers' && reach !== 'failsHealth' && reach !== 'stalls')
-      return { ok: false, failure: FAILURES[reach] };
-    const member = etcd.members.find((one) => one.pod === pod);
-    if (member?.running !== true || !address.endsWith(`:${this.port}`)) return { ok: false, failure: FAILURES.refuses };
-    if (page === 'health' && reach === 'stalls') return { ok: false, failure: TIMED_OUT };
+    if (isFailure(reach)) return { ok: false, failure: FAILURES[reach] };
+    const member = this.#getEtcd().members.find((one) => one.pod === pod && one.running);
+    if (member === undefined || !address.endsWith(`:${this.port}`)) return { ok: false, failure: FAILURES.refuses };
     const actual = this.#describe(member);
-    const isHealthy = reach === 'answers' && actual.hasLeader && !etcd.alarms.corrupt?.length;
-    return page === 'health' && !isHealthy
-      ? { ok: false, failure: buildErrorFailure({ kind: 'HealthCheckFailed' }) }
-      : { ok: true, value: { ...actual, ...this.reports.get(pod) } };
+    const failure = page === 'health' ? this.#checkHealth(actual, reach) : null;
+    return failure === null ? { ok: true, value: { ...actual, ...this.reports.get(pod) } } : { ok: false, failure };
+  }
+
+  #checkHealth({ hasLeader }: MemberMetrics, reach: MetricsReach): Failure | null {
+    if (reach === 'stalls') return TIMED_OUT;
+    const isHealthy = reach === 'answers' && hasLeader && !this.#getEtcd().alarms.corrupt?.length;
+    return isHealthy ? null : buildErrorFailure({ kind: 'HealthCheckFailed' });
   }
 
   #describe({ pod, id, learner, lagEntries, isAlone }: FakeMember): MemberMetrics {
@@ -96,4 +97,8 @@ export class FakeMetrics implements MetricsClient {
       disconnectedPeers: peers.filter((other) => !connectedPeers.includes(other)),
     };
   }
+}
+
+function isFailure(reach: MetricsReach): reach is keyof typeof FAILURES {
+  return reach in FAILURES;
 }

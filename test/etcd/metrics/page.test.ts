@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseMemberId } from '../../../src/decision/member-id.ts';
 import type { MemberMetrics } from '../../../src/etcd/metrics/page.ts';
@@ -133,9 +133,18 @@ const anyPage = fc.oneof(
   { arbitrary: fc.array(anyFragment).map((fragments) => fragments.join('')), weight: 1 },
 );
 
+function isPlainValue(value: unknown): boolean {
+  if (typeof value === 'string') return /^[1-9a-f][0-9a-f]{0,15}$/.test(value);
+  return value === null || typeof value === 'boolean' || (typeof value === 'bigint' && value >= 0n);
+}
+
 describe('for random pages', () => {
   test('a rendered member is parsed back', () => {
-    fc.assert(fc.property(anyMember, (member) => void expect(parsePage(renderPage(member))).toEqual(member)));
+    fc.assert(
+      fc.property(anyMember, (member) => {
+        expect(parsePage(renderPage(member))).toEqual(member);
+      }),
+    );
   });
 
   test('any split into chunks gives the same result', () => {
@@ -157,11 +166,7 @@ describe('for random pages', () => {
         if (member === null) return;
         parsedCount += 1;
         const values: readonly unknown[] = Object.values(member).flat();
-        const isExpected = (value: unknown) =>
-          typeof value === 'string'
-            ? /^[1-9a-f][0-9a-f]{0,15}$/.test(value)
-            : value === null || typeof value === 'boolean' || (typeof value === 'bigint' && value >= 0n);
-        expect(values.filter((value) => !isExpected(value))).toEqual([]);
+        expect(values.filter((value) => !isPlainValue(value))).toEqual([]);
       }),
     );
     expect(parsedCount).toBeGreaterThan(0);
