@@ -362,7 +362,8 @@ describe('a new etcd', () => {
 
   test('is advised to keep the other chart values when it needs Secrets', async () => {
     install({ container: { env: [{ ...password, valueFrom: { secretKeyRef } }] } });
-    await advanceSeconds();
+    // The Event waits for the first status, which shows whether the metrics answer.
+    await advanceSeconds(90);
     expect(events[0]?.message).toContain('--reset-then-reuse-values --set autoProtect.secrets=true');
   });
 
