@@ -125,7 +125,7 @@ describe.each(GUARDS.filter(({ name }) => name === 'by-metrics'))(
   'the EtcdGuard of $release that is asked by metrics',
   ({ release, name, object }) => {
     test('is opened with that access', () => {
-      expect(getEtcdAccess(object)).toBe('metrics');
+      expect(getEtcdAccess(load(release, object).at('EtcdGuard', name))).toBe('metrics');
     });
 
     test('keeps that access, its count of voters and its records when its status is written while etcd is down', async () => {

@@ -5,6 +5,7 @@ import { UNNAMED_LEADER } from '../member-id.ts';
 import { areMetricsSilent } from '../metrics-silence.ts';
 import { hasTooFewVoters, type MessageContext } from '../rule-context.ts';
 import type { Evidence } from '../situation.ts';
+import { formatSilentPodsSuffix } from './format.ts';
 import { MESH_LINK } from './proxy.ts';
 import { formatRepairLink } from './repair-page.ts';
 
@@ -12,16 +13,20 @@ export const CREDENTIALS_LINK = 'docs/protect/auto-protect.md#with-and-without-c
 
 /** Corrects the advice of a denial that silent metrics have caused. Returns any other denial unchanged. */
 export function withSilenceAdvice<Denial extends DenialParts>(denial: Denial, context: MessageContext): Denial {
-  const { guard, view, situation } = context;
+  const { guard, situation } = context;
   const { answers, pods, obstacle } = situation;
   if (guard?.access !== 'metrics' || answers === null || obstacle !== null) return denial;
   if (!areMetricsSilent(answers, pods)) return denial;
   // If any member answers, it is connected to a silent one. So that one works, and needs no repair.
   const areMembersWorking = [...answers.values()].some(({ kind }) => kind === 'status');
-  const isSilenceTheCause = view?.leader.kind !== 'confirmed' || hasTooFewVoters(context);
-  const next = areMembersWorking && isSilenceTheCause ? [buildSilentMetricsAdvice(guard.namespace)] : denial.next;
+  const next = areMembersWorking && lacksAnswers(context) ? [buildSilentMetricsAdvice(guard.namespace)] : denial.next;
   const { remainingSilenceMs } = guard;
   return { ...denial, next: remainingSilenceMs === undefined ? next : [...next, buildRetryAdvice(remainingSilenceMs)] };
+}
+
+/** True if the members that answer are too few for the deletion. Otherwise the denial has another cause. */
+function lacksAnswers(context: MessageContext): boolean {
+  return context.view?.leader.kind !== 'confirmed' || hasTooFewVoters(context);
 }
 
 function buildRetryAdvice(remainingMs: number): Advice {
@@ -31,11 +36,15 @@ function buildRetryAdvice(remainingMs: number): Advice {
 }
 
 /** Returns the doubt if members have a leader, and none or several of those that answer claim to be it. */
-export function describeUnnamedLeader({ answers }: Pick<Evidence, 'answers'>): string | null {
-  const isUnnamed = [...(answers?.values() ?? [])].some(
+export function describeUnnamedLeader(context: MessageContext): string | null {
+  const { view, situation } = context;
+  if (view?.leader.kind === 'confirmed' || view?.memberListState === 'conflicting') return null;
+  const isUnnamed = [...(situation.answers?.values() ?? [])].some(
     (answer) => answer.kind === 'status' && answer.leader === UNNAMED_LEADER,
   );
-  return isUnnamed ? "its members have a leader, but the metrics don't show which one" : null;
+  return isUnnamed
+    ? `its members have a leader, but the metrics don't show which one${formatSilentPodsSuffix(context)}`
+    : null;
 }
 
 /** Advises on metrics that don't answer. That says nothing about etcd itself. */

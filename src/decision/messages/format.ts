@@ -146,3 +146,7 @@ export function describeSharedAddress(pods: readonly PodFacts[]): string | null 
   }
   return null;
 }
+
+export function formatSilentPodsSuffix(context: MessageContext): string {
+  return listSilentPods(context).length === 0 ? '' : ` (${describeSilentPods(context)})`;
+}

@@ -28,6 +28,7 @@ import {
   describeMissingMemberList,
   listSilentPods,
   formatRetrySuffix,
+  formatSilentPodsSuffix,
 } from '../messages/format.ts';
 import { buildSilentMetricsAdvice, describeUnnamedLeader } from '../messages/by-metrics.ts';
 import { describeChangedCredentials } from '../messages/rejected-credentials.ts';
@@ -290,6 +291,7 @@ function describeNotInForce(context: MessageContext): string {
 function describeDoubt(context: MessageContext): string {
   return (
     describeObstacle(context) ??
+    describeUnnamedLeader(context) ??
     describeUnclearCluster(context) ??
     describeProofFailure(findProofFailure(context) ?? { kind: 'NoLeader' })
   );
@@ -308,8 +310,6 @@ function describeObstacle(context: MessageContext): string | null {
 
 function describeUnclearCluster(context: MessageContext): string | null {
   if (context.view?.memberListState === 'conflicting') return describeSeveralClusters(context.situation.answers).cause;
-  const unnamedLeader = context.view?.leader.kind === 'confirmed' ? null : describeUnnamedLeader(context.situation);
-  if (unnamedLeader !== null) return `${unnamedLeader}${formatSilentPodsSuffix(context)}`;
   const noAgreedList =
     context.view === null
       ? null
@@ -338,8 +338,4 @@ function suggestStepsForMembers(context: MessageContext): readonly Advice[] {
   const elsewhere = [...listProxyAdvice(context.situation), ...listElsewhereAdvice(context.situation)];
   if (listSilentPods(context).length === 0) return elsewhere.length > 0 ? elsewhere : buildFailedProofAdvice(context);
   return [[`${formatComeBackStep(context)}${elsewhere.length > 0 ? '' : formatRetrySuffix(context)}`], ...elsewhere];
-}
-
-function formatSilentPodsSuffix(context: MessageContext): string {
-  return listSilentPods(context).length === 0 ? '' : ` (${describeSilentPods(context)})`;
 }

@@ -41,8 +41,8 @@ describe.concurrent.each(LOGINS)('a port that gets blocked, with %s', (barrier) 
   });
 
   test('allows deletions after two minutes, and announces that', IN_ORDER, async ({ expect }) => {
-    const isAllowed = async () => (await secured.judge('etcd-0')) === ALLOWED;
-    await until('the silence ends', isAllowed, { timeoutMs: 2 * SILENCE_MS, intervalMs: 2_000 });
+    const patience = { timeoutMs: 2 * SILENCE_MS, intervalMs: 2_000 };
+    await until('the silence ends', async () => (await secured.judge('etcd-0')) === ALLOWED, patience);
     // The status stores the beginning of the silence in whole seconds.
     expect(Date.now() - blockedAtMs).toBeGreaterThan(SILENCE_MS - 1_000);
     await expect.poll(() => listLosses(secured), POLL).toEqual([expect.stringContaining('for two minutes')]);

@@ -75,12 +75,11 @@ export function buildChartObjects(target: ChartTarget, values: ChartValues): rea
   ];
 }
 
-/** With a password, etcd's settings are variables, as in Bitnami's chart. Otherwise they are flags, as in kamaji-etcd. */
-function buildContainer({ name, barrier }: ChartTarget, values: ChartValues) {
-  const { replicas, state = 'new', binaries = '', metricsUrl = false, snapshotCount } = values;
+function listSettings({ name, barrier }: ChartTarget, values: ChartValues) {
+  const { replicas, state = 'new', metricsUrl = false, snapshotCount } = values;
   const scheme = hasTls(barrier) ? 'https' : 'http';
   const peers = listPodNames(name, replicas).map((pod) => `${pod}=http://${pod}.${name}:2380`);
-  const settings = Object.entries({
+  return Object.entries({
     name: '$(POD_NAME)',
     'data-dir': '/volume/etcd',
     'listen-client-urls': `${scheme}://0.0.0.0:2379`,
@@ -95,10 +94,16 @@ function buildContainer({ name, barrier }: ChartTarget, values: ChartValues) {
     ...(hasTls(barrier) && TLS_SETTINGS),
     ...(barrier === 'client certificates' && CLIENT_CERTIFICATE_SETTINGS),
   });
+}
+
+/** With a password, etcd's settings are variables, as in Bitnami's chart. Otherwise they are flags, as in kamaji-etcd. */
+function buildContainer(target: ChartTarget, values: ChartValues) {
+  const { name, barrier } = target;
+  const settings = listSettings(target, values);
   const container = {
     name: 'etcd',
     image: 'etcd:test',
-    command: [join(binaries, 'etcd')],
+    command: [join(values.binaries ?? '', 'etcd')],
     volumeMounts: [
       { name: 'data', mountPath: '/volume' },
       ...(hasTls(barrier) ? [{ name: 'pki', mountPath: '/pki' }] : []),
