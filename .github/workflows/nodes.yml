@@ -22,7 +22,9 @@ jobs:
           - name: drains
             nodes: drains-unprotected drains-at-once drains-at-once-with-pdb drains-one-by-one
           - name: rollouts
-            nodes: without-credentials rollouts audit-mode trial-report
+            nodes: rollouts audit-mode trial-report
+          - name: without credentials
+            nodes: without-credentials metrics-drains-one-by-one metrics-drains-at-once metrics-partition
           - name: outages
             nodes: power-loss partition both-replicas-lost restart-all
           - name: late statuses and TLS

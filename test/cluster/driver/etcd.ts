@@ -17,17 +17,22 @@ export interface Answer {
 }
 
 export interface EtcdGuard {
-  readonly metadata: { readonly name: string };
+  readonly metadata: { readonly name: string; readonly uid: string };
   readonly status?: {
     readonly leader?: string;
     readonly voters?: number;
+    readonly expectedVoters?: number;
     readonly healthyVoters?: number;
+    readonly conditions?: readonly { readonly type: string; readonly status: string }[];
     readonly members?: readonly { readonly pod?: string; readonly role?: string }[];
   };
 }
 
 export const encode = (text: string): string => Buffer.from(text).toString('base64');
 export const decode = (text = ''): string => Buffer.from(text, 'base64').toString();
+
+const findMetricsStatus = (guard: EtcdGuard | undefined): string | undefined =>
+  guard?.status?.conditions?.find(({ type }) => type === 'MetricsReachable')?.status;
 
 /** The StatefulSet `etcd` of deploy/etcd in some namespace. Requests to etcd itself work only without TLS. */
 export class Etcd {
@@ -137,6 +142,21 @@ export class Etcd {
   /** Returns the namespace's EtcdGuard, if it has one. */
   async readGuard(): Promise<EtcdGuard | undefined> {
     return (await this.cluster.list<EtcdGuard>(this.guardsPath))[0];
+  }
+
+  /** Waits until the EtcdGuard asks etcd by its metrics, and they answer. */
+  async awaitMetricsInUse(): Promise<void> {
+    await waitUntil('etcd-guard asks etcd by its metrics', async () => {
+      return findMetricsStatus(await this.readGuard()) === 'True';
+    });
+  }
+
+  /** Waits until the EtcdGuard has seen a quorum with credentials, and has stopped using the metrics. */
+  async awaitCredentialsInUse(): Promise<void> {
+    await waitUntil('etcd-guard asks etcd with credentials', async () => {
+      const guard = await this.readGuard();
+      return guard?.status?.voters !== undefined && findMetricsStatus(guard) === undefined;
+    });
   }
 
   /** Calls etcd's JSON gateway, through the API server. */

@@ -11,6 +11,13 @@ export function findPrintedBlocks(output: string): string[] {
   return output.match(/(^ +(etcd-guard|kubectl) .*\n?)+/gm) ?? [];
 }
 
+/** Returns the line that applies the manifests of the `init` command in a refusal. */
+export function findPrintedInit(output: string): string {
+  const init = findPrintedBlocks(output).find((block) => block.includes(' init '));
+  assert.ok(init, output);
+  return `${init.trim()} | kubectl apply -f -`;
+}
+
 /** A user's shell. By default it is in a new, empty directory of the scenario. */
 export class Terminal {
   readonly directory: string;

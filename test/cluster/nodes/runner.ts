@@ -51,7 +51,7 @@ export class Runner {
 }
 
 async function prepare(stage: Stage, scenario: Scenario): Promise<void> {
-  const { withoutGuard, withoutCredentials, etcd: variant = {} } = scenario;
+  const { withoutGuard, etcd: variant = {} } = scenario;
   const { nodes, guard, etcd, writer } = stage;
   await nodes.scheduleOnlyOn(nodes.active);
   if (withoutGuard) {
@@ -65,5 +65,5 @@ async function prepare(stage: Stage, scenario: Scenario): Promise<void> {
   await etcd.awaitMembers();
   writer.start();
   await writer.awaitWrite();
-  if (!withoutGuard && !withoutCredentials) await awaitProtection(stage);
+  if (!withoutGuard) await awaitProtection(stage);
 }

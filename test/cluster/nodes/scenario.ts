@@ -22,8 +22,6 @@ export interface Scenario {
   /** How many nodes it needs beyond the three. */
   readonly spareNodes?: number;
   readonly withoutGuard?: boolean;
-  /** etcd-guard can't query etcd when the scenario begins. */
-  readonly withoutCredentials?: boolean;
   readonly etcd?: EtcdVariant;
   /** Installs etcd in another way than by applying that variant. */
   install?(etcd: Etcd, nodes: Nodes): Promise<void>;

@@ -12,12 +12,12 @@ import { REPLACEMENTS } from './replace.ts';
 import { ROLLOUTS } from './rollouts.ts';
 import { TLS_SWITCHES } from './tls-switch.ts';
 import { TRIAL_REPORT } from './trial-report.ts';
-import { WITHOUT_CREDENTIALS } from './without-credentials.ts';
+import { PARTITION_WITHOUT_CREDENTIALS, WITHOUT_CREDENTIALS } from './without-credentials.ts';
 
 /** Outages come last: they leave the API server with dead connections, on which a drain would abort. */
 export const SCENARIOS: readonly Scenario[] = [
   ...DRAINS,
-  WITHOUT_CREDENTIALS,
+  ...WITHOUT_CREDENTIALS,
   ROLLOUTS,
   AUDIT,
   TRIAL_REPORT,
@@ -28,6 +28,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...REPLACEMENTS,
   ADD_MEMBER_AGAIN,
   ...OUTAGES,
+  PARTITION_WITHOUT_CREDENTIALS,
   ABANDONED_RECOVERY,
   ...REPAIRS,
 ];

@@ -6,7 +6,7 @@ import { awaitHealthyVoters, expectDenied, requestDeletion } from '../protection
 import type { Scenario, Stage } from '../scenario.ts';
 
 /** Moves etcd's leadership to the node whose replica holds the Lease, and returns that node. */
-async function gatherLeaders({ guard, etcd }: Stage): Promise<string> {
+export async function gatherLeaders({ guard, etcd }: Stage): Promise<string> {
   const node = getNode(await waitUntil('a replica holds the Lease', () => guard.findLeaseHolder()));
   await etcd.moveLeaderTo(etcd.getMemberOn(node));
   return node;
@@ -18,7 +18,7 @@ async function awaitTaintEviction({ etcd }: Stage, member: string): Promise<void
 }
 
 /** Checks that etcd and etcd-guard go on without a node that was just lost. */
-async function expectTakeover(stage: Stage, node: string): Promise<void> {
+export async function expectTakeover(stage: Stage, node: string): Promise<void> {
   const { guard, etcd, writer } = stage;
   const lost = etcd.getMemberOn(node);
   const survivors = MEMBERS.filter((member) => member !== lost);
