@@ -106,15 +106,15 @@ jobs:
           - name: judge
             cluster: judge
           - name: repairs 1
-            repairs: interrupted earlier volumes credentials declined silent split pull passwordless deleted
+            repairs: interrupted earlier volumes credentials declined silent split pull passwordless deleted data-only
           - name: repairs 2
             repairs: crashing unannounced stale killed previous latest hook guessed tools quota recovery
           - name: repairs 3
             repairs: snapshot members wal replaced colleague ordered missing digests context lost-password doomed-storage
           - name: repairs 4
-            repairs: single five authorities bitnami no-script stray grow unhooked forced configured data-only
+            repairs: single five authorities bitnami no-script stray grow unhooked forced configured metrics-password
           - name: repairs 5
-            repairs: shrink runbooks options example login probes unnamed unnamed-by-hand unnamed-script
+            repairs: shrink runbooks options example login probes unnamed unnamed-by-hand unnamed-script metrics-tls
           - name: release
             release: true
     name: ${{ matrix.part.name }} on kind

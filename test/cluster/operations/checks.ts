@@ -45,7 +45,7 @@ export async function awaitSteady(stage: Stage): Promise<void> {
   const budgetPath = `/apis/policy/v1/namespaces/${etcd.namespace}/poddisruptionbudgets/etcd`;
   await waitUntil('etcd is steady', async () => {
     await expectRolledOut(stage);
-    const { leader, voters, healthyVoters } = (await etcd.readGuard())?.status ?? {};
+    const { leader, expectedVoters, voters = expectedVoters, healthyVoters } = (await etcd.readGuard())?.status ?? {};
     const isHealthy = leader && voters === MEMBERS.length && healthyVoters === MEMBERS.length;
     assert.ok(isHealthy, `etcd-guard sees ${healthyVoters} of ${voters} healthy, leader: ${leader}`);
     // The API server checks an eviction against the PDB after etcd-guard has allowed it.

@@ -16,9 +16,14 @@ export async function install(etcd: RepairedEtcd, variant: Variant = {}): Promis
   await installKustomization(etcd, 'deploy/etcd', variant);
 }
 
-export async function installWithTls(etcd: RepairedEtcd, variant: Variant = {}): Promise<void> {
+/** Creates the Secrets of deploy/overlays/etcd/tls, and lets the test's etcdctl use them. */
+export async function prepareTls(etcd: RepairedEtcd): Promise<void> {
   etcd.etcdctlFlags.push(...readBlock('docs/repair/README.md:tls').trim().split(' '));
   await makeCertificates(etcd, 'authority');
+}
+
+export async function installWithTls(etcd: RepairedEtcd, variant: Variant = {}): Promise<void> {
+  await prepareTls(etcd);
   await installKustomization(etcd, 'deploy/overlays/etcd/tls', variant);
 }
 

@@ -1,12 +1,12 @@
-// An etcd cluster as Bitnami's chart installs it: with a password that etcd-guard may not read, and no EtcdGuard.
+// etcd clusters as charts install them: with credentials that etcd-guard may not read, and no EtcdGuard.
 import type { KubernetesObject, V1Secret } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { waitUntil } from '../driver/wait.ts';
 import type { RepairedEtcd } from './etcd.ts';
-import { prepareObjects } from './install.ts';
+import { prepareObjects, prepareTls } from './install.ts';
 import { writeKeys } from './keys.ts';
 import { apply, isStatefulSet } from './manifests.ts';
-import { awaitDeletionProtection } from './protection.ts';
+import { awaitDeletionProtection, awaitGuarded } from './protection.ts';
 import type { Site } from './scenario.ts';
 import type { Variant } from './variant.ts';
 
@@ -28,8 +28,28 @@ export async function prepareChart(etcd: RepairedEtcd, variant: Variant = {}): P
   const env = objects.find(isStatefulSet)?.spec?.template.spec?.containers[0]?.env;
   assert.ok(env);
   env.push({ name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef } });
+  return removeProtection(objects);
+}
+
+/** Also removes the NetworkPolicy, which keeps etcd-guard from the metrics port. */
+function removeProtection(objects: readonly KubernetesObject[]): KubernetesObject[] {
   delete objects.find(({ kind }) => kind === 'Namespace')?.metadata?.labels?.['etcd-guard.io/protect'];
-  return objects.filter(({ kind }) => kind !== 'EtcdGuard' && kind !== 'NetworkPolicy');
+  return objects.filter(({ kind = '' }) => !['EtcdGuard', 'Role', 'RoleBinding', 'NetworkPolicy'].includes(kind));
+}
+
+/** Installs an etcd cluster that requires client certificates. Ends with the batch `first` and deletion protection. */
+export async function installWithCertificates(etcd: RepairedEtcd, variant: Variant): Promise<void> {
+  await prepareTls(etcd);
+  await apply(etcd, removeProtection(await prepareObjects(etcd, 'deploy/overlays/etcd/tls', variant)));
+  await etcd.kubectl('rollout', 'status', `statefulset/${etcd.name}`, '--timeout=10m');
+  await writeKeys(etcd, 'first');
+  await awaitDeletionProtection(etcd);
+}
+
+/** Waits until the leader is protected by etcd's metrics. */
+export async function awaitGuardedByMetrics(etcd: RepairedEtcd): Promise<void> {
+  await etcd.awaitMetricsInUse();
+  await awaitGuarded(etcd);
 }
 
 export async function applyChart(
@@ -46,7 +66,7 @@ export async function applyChart(
   await apply(etcd, [secret, ...chart]);
 }
 
-/** Ends with the batch `first`, authentication, and an EtcdGuard that keeps only the data. */
+/** Ends with the batch `first`, authentication, and an EtcdGuard that asks etcd by its metrics. */
 export async function installChart(
   etcd: RepairedEtcd,
   chart: readonly KubernetesObject[],
@@ -60,9 +80,10 @@ export async function installChart(
   await etcd.etcdctl('etcd-0', ['auth', 'enable']);
   etcd.etcdctlFlags.push(`--user=root:${password}`);
   await awaitDeletionProtection(etcd);
+  await awaitGuardedByMetrics(etcd);
 }
 
-/** Pastes the `init` command of auto-protect's Event, which gives etcd-guard the password. */
+/** Pastes the `init` command of auto-protect's Event, which gives etcd-guard the credentials. */
 export async function followEvent({ etcd, terminal }: Site): Promise<void> {
   const command = await waitUntil('auto-protect advises init', async () => {
     const events = await etcd.cluster.list<{ message: string }>(

@@ -1,4 +1,5 @@
 import type { V1Namespace } from '@kubernetes/client-node';
+import assert from 'node:assert/strict';
 import { kubectl, run } from '../../driver/programs.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { awaitEvent, awaitNone, awaitProtected, deleteFollower, expectLeaderKept } from '../checks.ts';
@@ -19,16 +20,32 @@ async function expectProtected(stage: Stage): Promise<void> {
   await expectLeaderKept(stage);
 }
 
+async function awaitLabel({ cluster, etcd }: Stage): Promise<void> {
+  await waitUntil('the namespace has its label', async () => {
+    const { metadata } = await cluster.request<V1Namespace>('GET', etcd.path);
+    return metadata?.labels?.[LABEL] === 'auto';
+  });
+}
+
 /** The uninstall of an earlier installation has removed this etcd's EtcdGuard, its label and its Role. */
 async function allowSecrets(stage: Stage): Promise<void> {
   await applyGuard(stage);
   await applyEtcdWithTls('protected');
   await awaitProtected(stage);
   await uninstallGuard();
+  // It keeps etcd-guard from the metrics port, but only where the network plugin enforces it.
+  await kubectl('delete', 'networkpolicy', 'etcd', '-n', 'etcd');
   await installChart();
-  await awaitEvent(stage, 'reason=NeedsSecrets');
+  await stage.etcd.awaitMetricsInUse();
+  await awaitLabel(stage);
+  await expectProtected(stage);
+  await deleteFollower(stage);
+
+  const before = await stage.etcd.readGuard();
   const upgrade = ['upgrade', 'etcd-guard', 'deploy/chart', '-n', 'etcd-guard', '--wait', '--reset-then-reuse-values'];
   await run('helm', [...upgrade, ...READ_SECRETS]);
+  await stage.etcd.awaitCredentialsInUse();
+  assert.equal((await stage.etcd.readGuard())?.metadata.uid, before?.metadata.uid, 'the EtcdGuard was replaced');
   await awaitEvent(stage, 'reason=AutoProtected');
   await expectProtected(stage);
   await deleteFollower(stage);
@@ -43,10 +60,7 @@ async function optOutAndIn(stage: Stage): Promise<void> {
 
 async function removeLabel(stage: Stage): Promise<void> {
   await kubectl('label', 'namespace', 'etcd', `${LABEL}-`);
-  await waitUntil('the label is back', async () => {
-    const { metadata } = await stage.cluster.request<V1Namespace>('GET', stage.etcd.path);
-    return metadata?.labels?.[LABEL] === 'auto';
-  });
+  await awaitLabel(stage);
   await expectProtected(stage);
 }
 
@@ -60,7 +74,7 @@ async function scaleToZeroAndBack(stage: Stage): Promise<void> {
 export const AUTO_PROTECT_SCENARIOS: readonly Scenario[] = [
   {
     name: 'auto-protect-tls',
-    purpose: 'auto-protect protects an etcd with TLS once it may read Secrets',
+    purpose: 'auto-protect protects an etcd with TLS by its metrics, and with its certificate once it may read Secrets',
     run: allowSecrets,
   },
   {

@@ -1,6 +1,5 @@
 import type { Scenario } from '../scenario.ts';
 import { authorities, credentials } from './credentials.ts';
-import { dataOnly } from './data-only.ts';
 import { colleague, context, crashing, deleted, silent } from './disturbances.ts';
 import { doomedStorage } from './doomed-storage.ts';
 import { digests, pull, tools } from './images.ts';
@@ -8,6 +7,7 @@ import { earlier, interrupted, latest, previous } from './interruptions.ts';
 import { ordered, wal } from './layouts.ts';
 import { lostPassword } from './lost-password.ts';
 import { members, missing } from './maintenance.ts';
+import { dataOnly, metricsPassword, metricsTls } from './no-credentials.ts';
 import { options, runbooks, shrink } from './operating.ts';
 import { unnamed, unnamedByHand, unnamedScript } from './other-names.ts';
 import { killed, snapshot, stale, volumes } from './outages.ts';
@@ -24,8 +24,9 @@ export const SCENARIOS: readonly Scenario[] = [
   example,
   login,
   crashing,
-  dataOnly,
+  metricsPassword,
   lostPassword,
+  dataOnly,
   snapshot,
   earlier,
   latest,
@@ -48,6 +49,7 @@ export const SCENARIOS: readonly Scenario[] = [
   missing,
   five,
   killed,
+  metricsTls,
   replaced,
   doomedStorage,
   recovery,

@@ -11,7 +11,13 @@ import { UNCHANGED } from '../restore.ts';
 import type { Scenario, Site } from '../scenario.ts';
 import { copyDatabase, readStartReader } from '../unused-claim.ts';
 import { RARE_COMMITS } from '../variant.ts';
-import { applyChart, followEvent, installChart, prepareChart, ROOT_PASSWORD } from '../without-credentials.ts';
+import {
+  applyChart,
+  awaitGuardedByMetrics,
+  installChart,
+  prepareChart,
+  ROOT_PASSWORD,
+} from '../without-credentials.ts';
 
 const NEW_PASSWORD = String.raw`new"pass'$HOME\n:%s`;
 
@@ -127,6 +133,6 @@ export const lostPassword: Scenario = {
 
     await etcd.kubectl('rollout', 'status', 'statefulset/etcd', '--timeout=10m');
     await writer.verify();
-    await followEvent(site);
+    await awaitGuardedByMetrics(etcd);
   },
 };
