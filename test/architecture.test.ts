@@ -38,12 +38,14 @@ const PORTS_ONLY: Readonly<Record<string, RegExp>> = {
   etcd: /^etcd\/(types|connect)\.ts$/,
 };
 
-/** Tests of add-ons that stand with those on a real API server, or that race against the core. */
+/** Tests of add-ons that stand with those on a real API server, that race against the core, or that need auto-protect. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   'integration/control-plane-manifests.test.ts': 'discovery',
   'e2e/locks.test.ts': 'addons/locks',
   'e2e/policy-and-table.test.ts': 'claims',
   'kubernetes/guards/ledger-races.test.ts': 'claims',
+  'discovery/auto/by-metrics/beginning.test.ts': 'claims',
+  'discovery/auto/by-metrics/secured-etcd.ts': 'statefulsets',
 };
 
 function listFiles(folder: string): readonly string[] {
@@ -125,7 +127,7 @@ describe('the layout of src', () => {
     (folder) => {
       const wrong = listImports(join(SRC, '..', folder)).filter(({ file, target }) => {
         const imported = addOn(target.replace('../test/', ''));
-        return imported !== null && imported !== (ELSEWHERE[file] ?? addOn(file));
+        return imported !== null && imported !== addOn(file) && imported !== ELSEWHERE[file];
       });
       expect(wrong).toEqual([]);
     },

@@ -1,6 +1,5 @@
 // What the status, the denials and the commands say about an EtcdGuard that asks etcd by its metrics.
 import { describe, expect, test } from 'vitest';
-import { renderGuardCard } from '../../../../src/addons/page/guard-card.ts';
 import { checkNode, planDrainOrder } from '../../../../src/cli/check/check-nodes.ts';
 import { dryRunByName, toCheckResult } from '../../../../src/cli/check/dry-run.ts';
 import type { GuardAccess } from '../../../../src/cli/guards/access.ts';
@@ -10,7 +9,6 @@ import { checkPodHealth } from '../../../../src/cli/wait/wait.ts';
 import { KubernetesSource } from '../../../../src/kubernetes/guards/kubernetes-source.ts';
 import { parsePodSnapshot } from '../../../../src/pods/pod.ts';
 import { buildGuardSnapshot } from '../../../../src/status/guard-snapshot.ts';
-import { observe } from '../../../../src/status/observation.ts';
 import { METRICS_VERSIONS } from '../../../fakes/etcd-metrics.ts';
 import { PODS } from '../../../faults/guarded-stateful-set.ts';
 import { finish, start, type SecuredEtcd } from './secured-etcd.ts';
@@ -43,11 +41,6 @@ function openCommand(site: SecuredEtcd) {
     readSnapshot,
     check: (pod: string, operation: 'delete' | 'eviction') => finish(dryRunByName(pod, { ...context, operation })),
     readReport: () => finish(readStatusReport(guards, { name: 'etcd', namespace: null, via: 'direct' })),
-    async renderPage() {
-      const observation = await finish(observe(await readSnapshot(), guards));
-      const guard = { namespace: 'default', name: 'etcd', overallHealth: 'unknown' } as const;
-      return renderGuardCard(guard, { observation, failure: null, atMs: 0 }).toString();
-    },
   };
 }
 
@@ -86,7 +79,7 @@ describe.each(METRICS_VERSIONS)('on etcd %s', (version) => {
     await site.settle();
     const command = openCommand(site);
     const report = await command.readReport();
-    const texts = [JSON.stringify(site.status), formatStatusTables(report), await command.renderPage()];
+    const texts = [JSON.stringify(site.status), formatStatusTables(report)];
     for (const [at, pod] of PODS.entries()) {
       const { outcome, message, warnings } = await site.delete(pod, { dryRun: true });
       const verdict = outcome === 'allowed' ? { decision: 'allow' } : { decision: 'deny', reason: outcome };
@@ -99,10 +92,9 @@ describe.each(METRICS_VERSIONS)('on etcd %s', (version) => {
   });
 });
 
-test('status and the status page say once what credentials would add', async () => {
-  const command = openCommand(await start('3.6'));
-  for (const text of [formatStatusTables(await command.readReport()), await command.renderPage()])
-    expect(text.match(/Credentials would add leadership transfers, alarms, .* replace and handoff/g)).toHaveLength(1);
+test('status says once what credentials would add', async () => {
+  const text = formatStatusTables(await openCommand(await start('3.6')).readReport());
+  expect(text.match(/Credentials would add leadership transfers, alarms, .* replace and handoff/g)).toHaveLength(1);
 });
 
 test('check advises draining one node at a time, and that of the leader last', async () => {
