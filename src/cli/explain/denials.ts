@@ -172,6 +172,12 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       `If the pods are Ready, check NetworkPolicies and any service mesh (${MESH_LINK}), and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints. That output omits settings that have their default value.`,
     ],
     [
+      "etcd-guard can't reach the metrics of etcd cluster NAME",
+      "etcd-guard has no credentials for this etcd, and no member's metrics answer. Either etcd is down, or something blocks their port.",
+      `Check the pods, NetworkPolicies and any service mesh (${MESH_LINK}): \`kubectl get pods,networkpolicies -n NS\`.`,
+      'If the message says when to retry, etcd-guard stops checking these pods at that time. It then allows their deletion even if etcd needs them.',
+    ],
+    [
       '… etcd has not started in POD, but its volume may hold data',
       'A pod in which nothing has ever run can be deleted if its data would be on an emptyDir or in the container. In this pod another container has run, such as an init container that may have restored a snapshot. Or its data is on another kind of volume, or in an unknown place.',
       'Find out why etcd has not started: `kubectl describe pod POD -n NS`.',

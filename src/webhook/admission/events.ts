@@ -65,6 +65,7 @@ export const EVENT_TYPES = {
   KnownDown: 'Normal',
   InternalError: 'Warning',
   RolloutHeld: 'Warning',
+  MetricsLost: 'Warning',
   Locked: 'Warning',
   LockedAllowed: 'Warning',
   WouldDeny: 'Warning',

@@ -3,6 +3,7 @@ import { Agent, request as httpsRequest } from 'node:https';
 import { createInterface } from 'node:readline';
 import { createSecureContext } from 'node:tls';
 import { z } from 'zod';
+import type { OwnerReference } from '../../../src/objects/metadata.ts';
 import type { Certificate } from '../network/certificates.ts';
 import { KEEP_ALIVE } from '../network/keep-alive.ts';
 import { diffFields } from './changes.ts';
@@ -20,7 +21,7 @@ export interface KubeObject {
     readonly deletionGracePeriodSeconds?: number;
     readonly labels?: Readonly<Record<string, string>>;
     readonly annotations?: Readonly<Record<string, string>>;
-    readonly ownerReferences?: readonly unknown[];
+    readonly ownerReferences?: readonly OwnerReference[];
   };
   readonly spec?: Readonly<Record<string, unknown>>;
   readonly status?: Readonly<Record<string, unknown>>;
