@@ -39,6 +39,7 @@ const PEERS = {
   'learner that is cut off': { ...DEAD, role: 'learner', pod: 'leaderless' },
   'dead learner': { ...DEAD, role: 'learner' },
   'removed member': { ...DEAD, role: 'removed', pod: 'none' },
+  'removed member that the leader counts as connected': { ...DEAD, role: 'removed', link: 'connected', pod: 'none' },
   'removed member whose pod is left': { ...DEAD, role: 'removed' },
   'removed member that still runs': { ...DEAD, role: 'removed', pod: 'leaderless' },
 } as const satisfies Record<string, Peer>;

@@ -7,8 +7,10 @@ import {
   findExactList,
   getNamedLeader,
   listDoubtfulPods,
+  listSilentPeers,
   needsSize,
   withHealth,
+  type MetricsRound,
   type PodMetrics,
 } from './members.ts';
 import type { MemberMetrics } from './page.ts';
@@ -78,17 +80,10 @@ function toIdentity(member: PodMetrics, all: readonly PodMetrics[]) {
   return { id, clusterId: NO_CLUSTER_ID, leader: getNamedLeader(member, all), raftIndex };
 }
 
-/** What one round has shown of the cluster. */
-interface MetricsRound extends Pick<MetricsHints, 'lastPods'> {
-  readonly all: readonly PodMetrics[];
-  readonly silentPods: readonly string[];
-  readonly size: number;
-}
-
 function toStatusAnswer(member: PodMetrics, round: MetricsRound): StatusAnswer {
-  const { all, size, lastPods } = round;
+  const { all } = round;
   const exactList = findExactList(member, all);
-  const ids = exactList ?? estimateList(member, all, { size, wasListed: (id) => lastPods.has(id) });
+  const ids = exactList ?? estimateList(member, round);
   const findMetrics = (id: MemberId) => all.find((other) => other.id === id);
   const getName = (id: MemberId) => findMetrics(id)?.pod ?? nameSilentMember(id, ids ?? [], round);
   const toListed = (id: MemberId) => {
@@ -96,7 +91,8 @@ function toStatusAnswer(member: PodMetrics, round: MetricsRound): StatusAnswer {
     const { isLearner = false, hasLeader = false } = findMetrics(id) ?? {};
     return { id, name: getName(id), learner: isLearner && hasLeader, clientAddresses: [], hosts: [] };
   };
-  const silentPeers = member.connectedPeers.filter((id) => findMetrics(id) === undefined);
+  // Only an exact list shows that a peer has been removed, and does not run outside the pods.
+  const silentPeers = listSilentPeers(member, all).filter((id) => exactList?.includes(id) ?? true);
   return {
     kind: 'status',
     ...toIdentity(member, all),

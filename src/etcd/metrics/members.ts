@@ -1,6 +1,7 @@
 // Derives the leader and the member list from the metrics of all members (docs/dev/decision.md#asking-by-metrics).
 
 import { UNNAMED_LEADER, type MemberId } from '../../decision/member-id.ts';
+import type { MetricsHints } from '../types.ts';
 import type { MemberMetrics } from './page.ts';
 
 /** The metrics of the member in one pod. */
@@ -31,7 +32,13 @@ export function findExactList(member: PodMetrics, all: readonly PodMetrics[]): r
 
 /** True if the member leads, and its list depends on how many members the cluster should have. */
 export function needsSize(member: PodMetrics, all: readonly PodMetrics[]): boolean {
-  return member.isLeader && member.disconnectedPeers.length > 0 && findExactList(member, all) === null;
+  const mayCountRemovedPeer = member.disconnectedPeers.length > 0 || listSilentPeers(member, all).length > 0;
+  return member.isLeader && mayCountRemovedPeer && findExactList(member, all) === null;
+}
+
+/** Returns the peers that the member counts as connected, and whose metrics don't answer. */
+export function listSilentPeers({ connectedPeers }: PodMetrics, all: readonly PodMetrics[]): readonly MemberId[] {
+  return connectedPeers.filter((id) => !all.some((other) => other.id === id));
 }
 
 /**
@@ -60,6 +67,13 @@ export function withHealth(all: readonly PodMetrics[], isHealthy: ReadonlyMap<st
   });
 }
 
+/** What one round has shown of the cluster. */
+export interface MetricsRound extends Pick<MetricsHints, 'lastPods'> {
+  readonly all: readonly PodMetrics[];
+  readonly silentPods: readonly string[];
+  readonly size: number;
+}
+
 /**
  * Estimates the member list from the leader's peers. Returns null without a leader.
  *
@@ -67,17 +81,33 @@ export function withHealth(all: readonly PodMetrics[], isHealthy: ReadonlyMap<st
  * `size` leaves room, and are fewer than the connected members, or there would be no leader. Peers that answer come
  * first, then those that were recently listed.
  */
-export function estimateList(
-  member: PodMetrics,
-  all: readonly PodMetrics[],
-  { size, wasListed }: { readonly size: number; readonly wasListed: (id: MemberId) => boolean },
-): readonly MemberId[] | null {
+export function estimateList(member: PodMetrics, round: MetricsRound): readonly MemberId[] | null {
+  const { all, size, lastPods } = round;
   const leader = findLeader(member, all);
   if (leader === null) return null;
-  const getRank = (id: MemberId) => (all.some((other) => other.id === id) ? 2 : Number(wasListed(id)));
+  const connectedPeers = limitConnectedPeers(leader, round);
+  const getRank = (id: MemberId) => (all.some((other) => other.id === id) ? 2 : Number(lastPods.has(id)));
   const disconnected = leader.disconnectedPeers.toSorted((a, b) => getRank(b) - getRank(a));
-  const count = Math.min(countRoom(leader, all, size), leader.connectedPeers.length);
-  return [leader.id, ...leader.connectedPeers, ...disconnected.slice(0, count)];
+  const count = Math.min(countRoom({ ...leader, connectedPeers }, all, size), leader.connectedPeers.length);
+  return [leader.id, ...connectedPeers, ...disconnected.slice(0, count)];
+}
+
+/**
+ * etcd can go on counting a removed peer as connected. So a silent one counts only if the cluster has room for it. If it
+ * is a working voter after all, leaving it out can only underrate what the cluster can spare.
+ */
+function limitConnectedPeers(leader: PodMetrics, round: MetricsRound): readonly MemberId[] {
+  const { all, size, lastPods, silentPods } = round;
+  const silent = listSilentPeers(leader, all);
+  const answering = [...leader.connectedPeers, ...leader.disconnectedPeers].filter((id) =>
+    all.some((other) => other.id === id),
+  );
+  const getRank = (id: MemberId) => {
+    const pod = lastPods.get(id);
+    return pod === undefined ? 1 : 2 * Number(silentPods.includes(pod));
+  };
+  const surplus = silent.toSorted((a, b) => getRank(b) - getRank(a)).slice(Math.max(0, size - 1 - answering.length));
+  return leader.connectedPeers.filter((id) => !surplus.includes(id));
 }
 
 /** Returns for how many of the leader's disconnected peers the cluster has room. One that answers always has room. */
