@@ -106,8 +106,9 @@ function limitConnectedPeers(leader: PodMetrics, round: MetricsRound): readonly 
     const pod = lastPods.get(id);
     return pod === undefined ? 1 : 2 * Number(silentPods.includes(pod));
   };
-  const surplus = silent.toSorted((a, b) => getRank(b) - getRank(a)).slice(Math.max(0, size - 1 - answering.length));
-  return leader.connectedPeers.filter((id) => !surplus.includes(id));
+  const room = Math.max(0, size - 1 - answering.length);
+  const surplus = new Set(silent.toSorted((a, b) => getRank(b) - getRank(a)).slice(room));
+  return leader.connectedPeers.filter((id) => !surplus.has(id));
 }
 
 /** Returns for how many of the leader's disconnected peers the cluster has room. One that answers always has room. */
