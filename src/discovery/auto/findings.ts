@@ -3,6 +3,7 @@ import type { NamespacedName } from '../../kubernetes/guards/names.ts';
 import { formatNames } from '../../decision/messages/format.ts';
 import { describeLocalInit, formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { MESH_LINK } from '../../decision/messages/proxy.ts';
+import { formatCredentialsAdvice } from '../../decision/messages/rejected-credentials.ts';
 import type { EtcdAccess } from '../../decision/situation.ts';
 import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { NewEvent } from '../../webhook/admission/events.ts';
@@ -75,6 +76,8 @@ export interface ReconcileResult {
   readonly error?: ApiError;
   /** True if the guard's status names no leader, which new connection settings might fix. */
   readonly hasNoLeader?: boolean;
+  /** For `NeedsSecrets`: true if the pods name no Secret, so that the right to read Secrets would not help. */
+  readonly hasUnknownPassword?: boolean;
 }
 
 /** What auto-protect found out about one etcd: whether it is protected, and if not, why. */
@@ -111,9 +114,14 @@ export function buildFindingEvent(finding: Finding): NewEvent | null {
     const message = `The auto-made EtcdGuard ${involvedObject.name} stays, and protects this etcd: ${why}`;
     return { ...event, type: 'Warning', message };
   }
-  const explanation = isUnprotected(reason) ? UNPROTECTED_MESSAGES[reason]?.(involvedObject, why) : undefined;
+  const explanation = explain(finding);
   if (explanation === undefined) return null;
   return { ...event, type: 'Warning', message: `${describeGap(finding)}: ${explanation}` };
+}
+
+function explain({ involvedObject, reason, why = '', hasUnknownPassword }: Finding): string | undefined {
+  if (hasUnknownPassword) return formatCredentialsAdvice(involvedObject);
+  return isUnprotected(reason) ? UNPROTECTED_MESSAGES[reason]?.(involvedObject, why) : undefined;
 }
 
 function describeGap({ involvedObject, reason, access, keepsOnlyData }: Finding): string {

@@ -352,7 +352,10 @@ class Reconciliation {
       namespaceLabelProblem === null ? await discoverChanges(etcd, stored, this.#sources, quorumPolicy) : {};
     // etcd may ask for a user although its pods show no password.
     const isLockedOut = needsSecrets || (getEtcdAccess(object) === 'metrics' && !hasCredentials(guard));
-    const result: ReconcileResult = isLockedOut && guard.hasSeenQuorum ? { reason: 'NeedsSecrets' } : state;
+    const result: ReconcileResult =
+      isLockedOut && guard.hasSeenQuorum
+        ? { reason: 'NeedsSecrets', hasUnknownPassword: needsSecrets === undefined }
+        : state;
     return this.#patchGuard(etcd, stored, changes, result);
   }
 

@@ -131,13 +131,15 @@ describe.each(METRICS_VERSIONS)('if authentication is turned on later on etcd %s
     expect([site.access, await site.tryDeleting(...PODS)]).toEqual(['metrics', PROTECTED]);
     expect(site.status).toMatchObject({ voters: 3, quorumSeenTime: expect.any(String), leader: 'etcd-0' });
     expect(site.describeRecords()).toBe('0 answered, 1 answered, 2 answered');
-    expect(site.findings).toMatchObject([{ reason: 'NeedsSecrets' }]);
+    expect(site.findings).toMatchObject([{ reason: 'NeedsSecrets', hasUnknownPassword: false }]);
     expect(site.findCondition('Authenticated')).toMatchObject({ status: 'False', reason: 'CredentialsMissing' });
   });
 
   test('it alerts too if the pods show no password, as after `etcdctl auth enable`', async () => {
     const site = await startAndLock({ container: { env: [] } });
     expect([site.access, site.findings]).toMatchObject(['metrics', [{ reason: 'NeedsSecrets' }]]);
+    const advice = site.events.filter(({ reason }) => reason === 'NeedsSecrets').map(({ message }) => message);
+    expect(advice).toEqual([expect.stringContaining("put the password of etcd's root user into a Secret")]);
   });
 
   test('new PVCs are still kept', async () => {
