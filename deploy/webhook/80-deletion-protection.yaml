@@ -129,6 +129,12 @@ spec:
         size(variables.volumes[uid].raftIndex) > size(variables.record.raftIndex)))
     - name: conditionReasons
       expression: variables.guard.status.?conditions.orValue([]).map(one, one.?reason.orValue(''))
+    # AKS adds the first two exclusions to the namespaceSelector of every webhook. The status reports any other.
+    - name: mayBeExcluded
+      expression: >-
+        namespaceObject.metadata.?labels[?'control-plane'].orValue('') == 'true' ||
+        namespaceObject.metadata.?labels[?'kubernetes.azure.com/managedby'].orValue('') == 'aks' ||
+        'NamespaceNotLabelled' in variables.conditionReasons
     # Metrics have no cluster id, so a leader and a health that come from them decide on no PVC.
     - name: isAskedByMetrics
       expression: variables.guard.status.?conditions.orValue([]).exists(one, one.type == 'MetricsReachable')
@@ -197,8 +203,8 @@ spec:
       messageExpression: >-
         'This EtcdGuard keeps the PVCs of ' + variables.cluster + ', which has deletion protection.
         Reason: DeletionProtected. To leave them unprotected, first ' + variables.lift
-    # While etcd has a leader, a member can be replaced. A PVC whose webhook fails closed is left to that webhook, which
-    # asks etcd. Any other PVC reaches its webhook only if the last status shows that etcd can spare it. No
+    # While etcd has a leader, a member can be replaced. A PVC whose webhook is called and fails closed is left to that
+    # webhook, which asks etcd. Any other PVC passes only if the last status shows that etcd can spare it. No
     # webhook knows a member that has never answered, so the status alone decides on its PVC.
     - expression: >-
         !variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() ||
@@ -207,7 +213,8 @@ spec:
         !variables.isKeptFromCollector &&
         (variables.target.?status.?phase.orValue('') == 'Lost' ||
         (variables.hasAnswered ?
-        variables.hasLeader && variables.isReviewed && (variables.waitsForGuard || variables.isSpare) :
+        variables.hasLeader && variables.isReviewed &&
+        (variables.waitsForGuard && !variables.mayBeExcluded || variables.isSpare) :
         variables.record.?spare.orValue(false)))
       reason: Forbidden
       messageExpression: >-
@@ -232,8 +239,12 @@ spec:
         !variables.isReviewed ? 'its namespace lacks the label by which etcd-guard is asked. ' :
         variables.isHealthyVoter ?
         'its member was healthy at etcd-guard\'s last check. If the member has just failed or been removed, retry for a
-        minute. If it has moved to another PVC, give this PVC the label etcd-guard.io/runs=etcd, so that etcd-guard checks
-        the deletion. To replace a member, follow docs/repair/members.md. ' :
+        minute. ' +
+        (variables.mayBeExcluded ?
+        'The webhooks may exclude this namespace, so etcd is not asked: see docs/protect/deletion-protection.md#namespaces-that-the-webhooks-exclude. ' :
+        'If it has moved to another PVC, give this PVC the label etcd-guard.io/runs=etcd, so that etcd-guard checks the
+        deletion. ') +
+        'To replace a member, follow docs/repair/members.md. ' :
         variables.hasCorruptAlarm ? 'may hold the last good copy: etcd has a CORRUPT alarm. Find the damaged member, and
         remove it from etcd first: see docs/repair/alarms-and-credentials.md#corrupt. ' :
         !variables.hasRemainingQuorum ?
@@ -386,6 +397,12 @@ spec:
         size(variables.volumes[uid].raftIndex) > size(variables.record.raftIndex)))
     - name: conditionReasons
       expression: variables.guard.status.?conditions.orValue([]).map(one, one.?reason.orValue(''))
+    # AKS adds the first two exclusions to the namespaceSelector of every webhook. The status reports any other.
+    - name: mayBeExcluded
+      expression: >-
+        namespaceObject.metadata.?labels[?'control-plane'].orValue('') == 'true' ||
+        namespaceObject.metadata.?labels[?'kubernetes.azure.com/managedby'].orValue('') == 'aks' ||
+        'NamespaceNotLabelled' in variables.conditionReasons
     # Metrics have no cluster id, so a leader and a health that come from them decide on no PVC.
     - name: isAskedByMetrics
       expression: variables.guard.status.?conditions.orValue([]).exists(one, one.type == 'MetricsReachable')
@@ -454,8 +471,8 @@ spec:
       messageExpression: >-
         'This EtcdGuard keeps the PVCs of ' + variables.cluster + ', which has deletion protection.
         Reason: DeletionProtected. To leave them unprotected, first ' + variables.lift
-    # While etcd has a leader, a member can be replaced. A PVC whose webhook fails closed is left to that webhook, which
-    # asks etcd. Any other PVC reaches its webhook only if the last status shows that etcd can spare it. No
+    # While etcd has a leader, a member can be replaced. A PVC whose webhook is called and fails closed is left to that
+    # webhook, which asks etcd. Any other PVC passes only if the last status shows that etcd can spare it. No
     # webhook knows a member that has never answered, so the status alone decides on its PVC.
     - expression: >-
         !variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() ||
@@ -464,7 +481,8 @@ spec:
         !variables.isKeptFromCollector &&
         (variables.target.?status.?phase.orValue('') == 'Lost' ||
         (variables.hasAnswered ?
-        variables.hasLeader && variables.isReviewed && (variables.waitsForGuard || variables.isSpare) :
+        variables.hasLeader && variables.isReviewed &&
+        (variables.waitsForGuard && !variables.mayBeExcluded || variables.isSpare) :
         variables.record.?spare.orValue(false)))
       reason: Forbidden
       messageExpression: >-
@@ -489,8 +507,12 @@ spec:
         !variables.isReviewed ? 'its namespace lacks the label by which etcd-guard is asked. ' :
         variables.isHealthyVoter ?
         'its member was healthy at etcd-guard\'s last check. If the member has just failed or been removed, retry for a
-        minute. If it has moved to another PVC, give this PVC the label etcd-guard.io/runs=etcd, so that etcd-guard checks
-        the deletion. To replace a member, follow docs/repair/members.md. ' :
+        minute. ' +
+        (variables.mayBeExcluded ?
+        'The webhooks may exclude this namespace, so etcd is not asked: see docs/protect/deletion-protection.md#namespaces-that-the-webhooks-exclude. ' :
+        'If it has moved to another PVC, give this PVC the label etcd-guard.io/runs=etcd, so that etcd-guard checks the
+        deletion. ') +
+        'To replace a member, follow docs/repair/members.md. ' :
         variables.hasCorruptAlarm ? 'may hold the last good copy: etcd has a CORRUPT alarm. Find the damaged member, and
         remove it from etcd first: see docs/repair/alarms-and-credentials.md#corrupt. ' :
         !variables.hasRemainingQuorum ?

@@ -218,6 +218,11 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
     ],
     ['labelled disabled', withVoters(ALL_HEALTHY, { name: 'data-etcd-0', labels: { [LABEL]: 'disabled' } }), RETRY],
     ['in a namespace labelled disabled', { ...withVoters(ALL_HEALTHY), labels: { [LABEL]: 'disabled' } }, PASSES],
+    [
+      'with that label, in a namespace whose label control-plane has a value that AKS ignores',
+      { ...withVoters(ALL_HEALTHY, LABELLED), labels: { [LABEL]: 'auto', 'control-plane': 'controller-manager' } },
+      PASSES,
+    ],
     ['without deletion protection', { ...withVoters(ALL_HEALTHY), policy: { deletionProtection: false } }, PASSES],
     ['that is Lost', { ...withVoters(ALL_HEALTHY), phase: 'Lost' }, PASSES],
     ['of a member that is down', downBeside(HEALTHY), PASSES],
@@ -280,6 +285,28 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
     const etcd = await createEtcd(setup);
     await settle();
     expect(await tryDelete(etcd.claim)).toMatch(answer);
+  });
+
+  describe.each<[string, Setup]>([
+    ['by the label control-plane, as on AKS', { labels: { [LABEL]: 'auto', 'control-plane': 'true' } }],
+    ['as managed by AKS', { labels: { [LABEL]: 'enabled', 'kubernetes.azure.com/managedby': 'aks' } }],
+    ['according to the status', { status: withCondition('Accepted', 'NamespaceNotLabelled') }],
+  ])('in a namespace that the webhooks exclude %s', (_how, exclusion) => {
+    const NAMED = { name: 'data-etcd-0' };
+    const BY_STATUS = /was healthy.* may exclude this namespace.* Reason: DeletionProtected/;
+
+    test.each<[string, Setup, RegExp]>([
+      ['of a healthy member', withVoters(ALL_HEALTHY, NAMED), BY_STATUS],
+      ['of the second of two members that are down', withVoters([DOWN, DOWN, HEALTHY], NAMED), TOO_FEW],
+      ['of a member that is down', withVoters([DOWN, HEALTHY, HEALTHY], NAMED), PASSES],
+      ['with break-glass', withVoters(ALL_HEALTHY, { ...NAMED, ...breakGlass('x').claim }), PASSES],
+    ])('decides about one with "etcd" in its name, %s', async (_what, setup, answer) => {
+      const etcd = await createEtcd({ ...setup, ...exclusion, status: { ...setup.status, ...exclusion.status } });
+      await settle();
+      const refusal = await tryDelete(etcd.claim);
+      expect(refusal).toMatch(answer);
+      expect(refusal).not.toContain('etcd-guard.io/runs');
+    });
   });
 
   test('agrees with the model on each status of three voters', async () => {

@@ -32,6 +32,8 @@ const DOWN = 'failed calling webhook';
 const WAS_HEALTHY = /Policy 'deletion-protection.* was healthy at etcd-guard's last check.* retry for a minute/;
 const DRY_RUN = { dryRun: ['All'] };
 const eventsSchema = z.array(z.object({ message: z.string() }));
+const selectorSchema = z.object({ matchExpressions: z.array(z.unknown()).default([]) });
+const webhooksSchema = z.object({ webhooks: z.array(z.looseObject({ namespaceSelector: selectorSchema })) });
 
 let cluster: AutoProtected;
 let admin: KubeClient;
@@ -47,6 +49,7 @@ afterAll(() => cluster?.stop());
 
 const getAnswer = (request: Promise<unknown>) => request.then(() => ALLOWED, String);
 const deleteClaim = (pod: string, options = {}) => getAnswer(admin.delete(`${CLAIMS}/data-${pod}`, options));
+const deletePod = (pod: string, options = {}) => getAnswer(admin.delete(`${PODS}/${pod}`, options));
 const labelClaim = (pod: string) =>
   admin.patch(`${CLAIMS}/data-${pod}`, { metadata: { labels: { chart: 'my-etcd-1.0' } } });
 const scale = (name: string, replicas: number) =>
@@ -133,6 +136,26 @@ async function listTerminatingClaims({ name }: RecoverableEtcd): Promise<readonl
   const claims = await admin.list(`${CLAIMS}?labelSelector=app%3D${name}`);
   expect(claims).toHaveLength(ALL.length);
   return claims.flatMap(({ metadata }) => (metadata.deletionTimestamp === undefined ? [] : metadata.name));
+}
+
+/** Adds AKS's requirements to each webhook's selector, and gives the namespace a label that they exclude. */
+async function excludeAsAks(): Promise<void> {
+  const path = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
+  const { webhooks } = webhooksSchema.parse(await admin.get(path));
+  const requirements = [
+    { key: 'control-plane', operator: 'NotIn', values: ['true'] },
+    { key: 'kubernetes.azure.com/managedby', operator: 'NotIn', values: ['aks'] },
+  ];
+  const changed = webhooks.map((webhook) => ({
+    ...webhook,
+    namespaceSelector: { matchExpressions: [...webhook.namespaceSelector.matchExpressions, ...requirements] },
+  }));
+  onTestFinished(async () => {
+    await admin.patch(NAMESPACE, { metadata: { labels: { 'control-plane': null } } });
+    await admin.patch(path, { webhooks });
+  });
+  await admin.patch(path, { webhooks: changed });
+  await admin.patch(NAMESPACE, { metadata: { labels: { 'control-plane': 'true' } } });
 }
 
 /** Creates a running pod of another workload. No kubelet has to finish its deletion. */
@@ -279,6 +302,19 @@ describe('the PVC of a member', { timeout: 300_000 }, () => {
       await expect.poll(() => deleteClaim(pod), POLL).toBe(ALLOWED);
       await waitUntilGone(cluster.api, `${CLAIMS}/data-${pod}`, WAIT.timeoutMs);
     });
+  });
+
+  test('is kept until the member has crashed, in a namespace that AKS excludes from the webhooks', async () => {
+    const etcd = await startForTest('aks');
+    await Promise.all(ALL.map((ordinal) => labelClaim(etcd.getPodName(ordinal))));
+    await excludeAsAks();
+    const deletePods = () => Promise.all(ALL.map((ordinal) => deletePod(etcd.getPodName(ordinal), DRY_RUN)));
+    await expect.poll(deletePods, POLL).toEqual(ALL.map(() => ALLOWED));
+    for (const ordinal of ALL) expect(await deleteClaim(etcd.getPodName(ordinal))).toMatch(WAS_HEALTHY);
+
+    await etcd.crash(2);
+    await expect.poll(() => deleteClaim('aks-2'), POLL).toBe(ALLOWED);
+    expect(await listTerminatingClaims(etcd)).toEqual(['data-aks-2']);
   });
 
   test("is deleted by the manual's steps if the status shows the removal only during their wait", async () => {
