@@ -179,7 +179,7 @@ function createStatusSource(
       const protection = await readProtection(reader.api, namespace, scope, pods);
       const [nodes, unprotectedClaims, missedClaims, leftovers] = await Promise.all([
         nodeCache.read(pods),
-        readUnprotectedClaims(resolved),
+        readUnprotectedClaims(resolved, protection),
         readMissedClaims(resolved),
         readLeftovers(resolved),
       ]);

@@ -21,9 +21,9 @@ export type GuardWithContext = ResolvedGuard & GuardContext;
 
 /**
  * Why deletion protection does not keep a claim, by the claim's uid. A `lost` claim is terminating, lost or gone. An
- * `overridden` claim has an active break-glass annotation.
+ * `overridden` claim has an active break-glass annotation. An `optedOut` claim is in a namespace labelled `disabled`.
  */
-export type UnprotectedClaims = ReadonlyMap<string, 'lost' | 'overridden'>;
+export type UnprotectedClaims = ReadonlyMap<string, 'lost' | 'overridden' | 'optedOut'>;
 
 interface GuardContext extends Protection {
   /** All guards of its namespace. Any guards of other namespaces in the list are ignored. */

@@ -12,13 +12,19 @@ import {
   listProtectedClaims,
   listRecordedClaims,
 } from '../kubernetes/guards/deletion-protection.ts';
+import { PROTECT_LABEL } from '../kubernetes/guards/protection.ts';
+import type { Protection } from '../kubernetes/guards/unprotected-pods.ts';
 import { findManagingTool } from '../objects/managing-tool.ts';
 import { toSentence } from '../text/sentence.ts';
 import type { UnprotectedClaims } from './accepted-condition.ts';
 import type { GuardSnapshot } from './observation.ts';
 
 /** Returns the recorded claims that deletion protection is known not to keep. */
-export async function readUnprotectedClaims({ object, snapshot }: ResolvedGuard): Promise<UnprotectedClaims> {
+export async function readUnprotectedClaims(
+  { object, snapshot }: ResolvedGuard,
+  { isOptedOut }: Protection,
+): Promise<UnprotectedClaims> {
+  if (isOptedOut === true) return new Map(listProtectedClaims(object).map(({ uid }) => [uid, 'optedOut']));
   if (snapshot === null) return new Map();
   const reads = listProtectedClaims(object).map(async ({ name, uid }) => {
     const claim = await snapshot.api.get(claimsIn(snapshot.guard.namespace), name, API_TIMEOUT_MS);
@@ -46,6 +52,12 @@ export function buildDeletionProtectedCondition(
         ? "no PVC is recorded yet. If etcd's pods are Ready and show that their data is on PVCs, check that the CRD of EtcdGuards is up to date (docs/install/upgrading.md)"
         : 'no member with data on a PVC has answered';
     return buildFalseCondition('NoClaimRecorded', `deletion protection is on, but keeps nothing: ${cause}`);
+  }
+  if (recorded.some(({ uid }) => unprotected.get(uid) === 'optedOut')) {
+    return buildFalseCondition(
+      'NamespaceOptedOut',
+      `deletion protection is on, but keeps nothing: the namespace has the label ${PROTECT_LABEL}=disabled (docs/operate/overrides.md#turn-protection-off-in-a-namespace)`,
+    );
   }
   const kept = recorded.filter(({ uid }) => !unprotected.has(uid)).map(({ name }) => name);
   const overridden = recorded.filter(({ uid }) => unprotected.get(uid) === 'overridden').map(({ name }) => name);

@@ -311,7 +311,8 @@ export class StatusReconciler {
     // Leave the etcd connections open if the next reconcile comes soon.
     const keepOpenMs = this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
     const pods = stored.snapshot?.livePods ?? [];
-    const { protectionGap, closedByName } = this.#namespaces.findProtection(stored.cluster.guard.namespace, pods);
+    const protection = this.#namespaces.findProtection(stored.cluster.guard.namespace, pods);
+    const { protectionGap } = protection;
     const clientRound = askMembers(withClient.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs });
     const pendingChoice = clientRound.then((round) =>
       state.access.choose({ resolved: withClient, round }, { keepOpenMs }),
@@ -321,7 +322,7 @@ export class StatusReconciler {
       this.#readWorkloadConditions(stored, protectionGap, state, clientRound),
       readAuthenticatedCondition(withClient, pendingChoice, { keepOpenMs }),
       this.#nodes.read(pods),
-      readUnprotectedClaims(stored),
+      readUnprotectedClaims(stored, protection),
       readMissedClaims(stored),
       readLeftovers(stored, { writesStatus: true }),
     ]);
@@ -333,8 +334,7 @@ export class StatusReconciler {
       {
         ...resolved,
         namespaceGuards: guards.listInNamespace(guard.namespace),
-        protectionGap,
-        closedByName,
+        ...protection,
         isInjectionInstalled,
         nodes,
         unprotectedClaims,

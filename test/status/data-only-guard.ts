@@ -54,11 +54,12 @@ export function setUp({ volumes = RECORDS, namespaceLabels = {}, dataOnly = true
   const readSnapshot = async () => {
     const resolved = await resolve();
     const other = kubernetes.find('EtcdGuard', 'mine');
+    const protection = await readProtection(api, 'default', discoverWebhookScope(api), []);
     return buildGuardSnapshot({
       ...resolved,
-      ...(await readProtection(api, 'default', discoverWebhookScope(api), [])),
+      ...protection,
       namespaceGuards: other === null ? [] : [toCachedGuard(other)],
-      unprotectedClaims: await readUnprotectedClaims(resolved),
+      unprotectedClaims: await readUnprotectedClaims(resolved, protection),
     });
   };
   const guards: GuardAccess = {

@@ -96,6 +96,13 @@ describe('nothing says that the data is kept', () => {
     expect(text + JSON.stringify(others)).not.toMatch(CLAIMS_KEPT_DATA);
   });
 
+  test('in a namespace labelled disabled, which the admission policy ignores', async () => {
+    const { readStatus, readObservation } = setUp({ namespaceLabels: { 'etcd-guard.io/protect': 'disabled' } });
+    const { status } = await readObservation();
+    expect(status.conditions).toContainEqual(expect.objectContaining({ type: 'DeletionProtected', status: 'False' }));
+    expect((await readStatus()).text + JSON.stringify(status)).not.toMatch(CLAIMS_KEPT_DATA);
+  });
+
   test('if every PVC is being deleted', async () => {
     const { kubernetes, readStatus } = setUp();
     for (const pod of PODS) kubernetes.put(claimObject(`data-${pod}`, { terminating: true }));

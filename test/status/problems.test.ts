@@ -160,7 +160,7 @@ async function readNotes(): Promise<string> {
 
 async function readReports() {
   const resolved = await reader.resolve(api.at('EtcdGuard', 'etcd'), () => 1_000);
-  const unprotectedClaims = await readUnprotectedClaims(resolved);
+  const unprotectedClaims = await readUnprotectedClaims(resolved, { protectionGap: null });
   const leftovers = await readLeftovers(resolved);
   const snapshot = buildGuardSnapshot({
     ...resolved,
@@ -532,6 +532,16 @@ describe('PVCs', () => {
     await advance(INTERVAL_MS);
     expect(findCondition('DeletionProtected')).toMatchObject({ status: 'False', reason: 'ClaimTerminating' });
     await expectShownEverywhere('DeletionProtected', 'keeps nothing');
+  });
+
+  test('make DeletionProtected False while their namespace is labelled disabled, and not without the label', async () => {
+    api.put(namespaceObject('default', { 'etcd-guard.io/protect': 'disabled' }));
+    await advance(3_000);
+    expect(findCondition('DeletionProtected')).toMatchObject({ status: 'False', reason: 'NamespaceOptedOut' });
+
+    api.put(namespaceObject('default', {}));
+    await advance(3_000);
+    expect(findCondition('DeletionProtected')).toMatchObject({ status: 'True', reason: 'ClaimsProtected' });
   });
 
   describe('with break-glass', () => {

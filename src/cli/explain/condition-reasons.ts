@@ -346,6 +346,11 @@ const OTHER_REASONS: Explanations = {
     'Deletion protection is on, but each PVC that it would cover has an active break-glass annotation, and so can be deleted.',
     'To protect a PVC again, remove its annotations etcd-guard.io/break-glass and etcd-guard.io/break-glass-until.',
   ],
+  NamespaceOptedOut: [
+    'deletion protection covers no PVC',
+    'Deletion protection is on, but the namespace has the label etcd-guard.io/protect=disabled, which ends all protection in it. Its PVCs and the namespace itself can be deleted.',
+    'To protect etcd again: `kubectl label namespace NS --overwrite etcd-guard.io/protect=enabled`.',
+  ],
   NoClaimRecorded: [
     'deletion protection covers no PVC',
     'The EtcdGuard has policy.deletionProtection: true, but has recorded no PVC yet. It records a PVC once its member responds. An EtcdGuard that auto-protect has created also records the PVC of a Ready pod.',

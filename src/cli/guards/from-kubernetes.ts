@@ -171,7 +171,7 @@ async function readGuards(
     const protection = await readProtection(cachingApi, namespace, discoverWebhookScope(cachingApi), pods);
     const [nodes, unprotectedClaims, missedClaims, leftovers] = await Promise.all([
       nodeCache.read(pods),
-      readUnprotectedClaims(resolved),
+      readUnprotectedClaims(resolved, protection),
       readMissedClaims(resolved),
       readLeftovers(resolved),
     ]);

@@ -81,10 +81,12 @@ export interface WebhookScope {
   readonly webhooks: readonly Webhook[];
 }
 
+export const PROTECT_LABEL = 'etcd-guard.io/protect';
+
 const MATCH_ALL_RULE = { apiGroups: ['*'], operations: ['*'], resources: ['*'] };
 /** Selects the protected namespaces. Users set the value `enabled`, and etcd-guard itself sets `auto`. */
 const PROTECTED_NAMESPACE_SELECTOR = {
-  matchExpressions: [{ key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled', 'auto'] }],
+  matchExpressions: [{ key: PROTECT_LABEL, operator: 'In', values: ['enabled', 'auto'] }],
 };
 
 // The names of match conditions in deploy/chart/templates/60-webhook.yaml.

@@ -6,6 +6,7 @@ import {
   isClosedByName,
   filtersForEtcdPods,
   findNamespaceGap,
+  PROTECT_LABEL,
   type NamespaceLabels,
   type WebhookScope,
   type ProtectionGap,
@@ -18,12 +19,14 @@ import { NAMESPACES } from '../api/resources.ts';
  */
 export const SUGGESTED_LABEL = 'etcd-guard.io/runs=etcd';
 
-/** What the webhook configuration means for the pods of one guard. */
+/** What the webhook configuration and the namespace's labels mean for the pods of one guard. */
 export interface Protection {
   /** Why their deletions are not reviewed. Null if they are reviewed, or if that is not known. */
   readonly protectionGap: ProtectionGap | null;
   /** True if, while etcd-guard is down, requests are denied only for the pods and PVCs that fails-closed.ts names. */
   readonly closedByName?: boolean | undefined;
+  /** True if the namespace is labelled `disabled`, so that the admission policy keeps none of its PVCs either. */
+  readonly isOptedOut?: boolean;
 }
 
 export function findProtection(
@@ -34,6 +37,7 @@ export function findProtection(
   return {
     protectionGap: findProtectionGap(scope, namespace, pods),
     closedByName: isClosedByName(scope, namespace),
+    isOptedOut: namespace.labels[PROTECT_LABEL] === 'disabled',
   };
 }
 
