@@ -108,13 +108,13 @@ jobs:
           - name: repairs 1
             repairs: interrupted earlier volumes credentials declined silent split pull passwordless deleted data-only
           - name: repairs 2
-            repairs: crashing unannounced stale killed previous latest hook guessed tools quota recovery
+            repairs: crashing unannounced stale killed previous latest hook guessed tools quota recovery audit-forward
           - name: repairs 3
             repairs: snapshot members wal replaced colleague ordered missing digests context lost-password doomed-storage
           - name: repairs 4
             repairs: single five authorities bitnami no-script stray grow unhooked forced configured metrics-password
           - name: repairs 5
-            repairs: shrink runbooks options example login probes unnamed unnamed-by-hand unnamed-script metrics-tls
+            repairs: shrink runbooks options example login probes unnamed unnamed-by-hand unnamed-script metrics-tls audit-shell
           - name: release
             release: true
     name: ${{ matrix.part.name }} on kind

@@ -1,8 +1,10 @@
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { getClusterView } from '../../src/decision/decide.ts';
-import { formatEtcdctl } from '../../src/decision/messages/etcdctl.ts';
+import { formatEtcdctl, formatShellNote } from '../../src/decision/messages/etcdctl.ts';
 import { REPLACEMENT_ANCHORS } from '../../src/decision/messages/repair-page.ts';
 import { buildReplaceAdvice } from '../../src/decision/messages/replace-command.ts';
 import type { Guard } from '../../src/decision/situation.ts';
@@ -71,10 +73,8 @@ function adviseReplacing(setup: Setup) {
   return buildReplaceAdvice('replace it', 'c', { situation, view: getClusterView(situation) });
 }
 
-/** Prints each call with `|` between its arguments. A Secret's key holds its own address, and a blank. */
-const KUBECTL = `kubectl() {
-  if [ "$3 $4" = 'get secret' ]; then printf '%s %s' "$5" "$7" | base64; else (IFS='|'; echo "$*"); fi
-}`;
+/** Prints each call with `|` between its arguments. */
+const KUBECTL = `kubectl() { (IFS='|'; echo "$*"); }`;
 
 /** Runs the command in a shell, and returns its calls of kubectl. */
 async function paste(command = 'false'): Promise<readonly string[]> {
@@ -87,6 +87,31 @@ async function pasteEtcdctl(setup: Setup): Promise<readonly string[]> {
   const [call = ''] = await paste(formatEtcdctl(buildSituation(setup), 'a', 'alarm list'));
   const [, options] = /^-n\|default\|exec\|a\|-c\|server\|--\|etcdctl\|(.*)alarm\|list$/.exec(call) ?? [];
   return options?.split('|').slice(0, -1) ?? [call];
+}
+
+const LOGIN = { user: "o'brien", password: { name: 'login', key: 'root.txt' } };
+const PASSWORD = String.raw` hunter2 "it's" $HOME:%s\n `;
+
+/** Serves the Secret of LOGIN, runs what `exec` is given, and prints the arguments of each call to standard error. */
+const KUBECTL_WITH_POD = String.raw`kubectl() {
+  echo "$*" >&2
+  case "$*" in
+    *'get secret login -o jsonpath={.data.root\.txt}') printf %s "$PASSWORD" | base64 ;;
+    *'get secret login -o jsonpath={.data.user}') printf admin | base64 ;;
+    *' exec -i '*) until [ "$1" = -- ]; do shift; done; shift; ETCDCTL_PASSWORD=stale "$@" ;;
+  esac
+}`;
+
+/** Runs the command with an etcdctl that reports its login and its arguments. */
+async function pasteWithPassword(command: string) {
+  const directory = mkdtempSync(join(tmpdir(), 'etcd-guard-etcdctl-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const etcdctl = String.raw`printf '%s\n' "$ETCDCTL_USER$ETCDCTL_PASSWORD" "$@"`;
+  writeFileSync(join(directory, 'etcdctl'), `#!/bin/sh\n${etcdctl}\n`, { mode: 0o755 });
+  const env = { PASSWORD, PATH: directory + delimiter + process.env['PATH'] };
+  const { stdout, stderr } = await execa('bash', ['-c', `${KUBECTL_WITH_POD}\n${command}`], { env });
+  const [login, ...args] = stdout.split('\n');
+  return { login, args, kubectlArgs: stderr };
 }
 
 describe('etcdctl', () => {
@@ -153,11 +178,23 @@ describe('etcdctl', () => {
     expect(await pasteEtcdctl(setup)).toEqual(options);
   });
 
-  test('logs in with the Secret of the EtcdGuard, unless the container names a user', async () => {
-    const password = { name: 'login', key: 'root.txt' };
-    const guard = { login: { user: "o'brien", password } };
-    expect(await pasteEtcdctl({ guard })).toEqual([String.raw`--user=o'brien:login jsonpath={.data.root\.txt}`]);
-    expect(await pasteEtcdctl({ guard, env: { ETCDCTL_USER: 'root:x' } })).toEqual([]);
+  test('needs no shell if the container names a user', async () => {
+    const setup = { guard: { login: LOGIN }, env: { ETCDCTL_USER: 'root:x' } };
+    expect(await pasteEtcdctl(setup)).toEqual([]);
+    expect(formatShellNote(buildSituation(setup), 'a')).toBe('');
+  });
+
+  test.each<[string, Setup, string]>([
+    ['a user name', { guard: { login: LOGIN } }, "o'brien"],
+    ['a user from a Secret', { guard: { login: { ...LOGIN, user: { name: 'login', key: 'user' } } } }, 'admin'],
+    ['TLS', { guard: { login: LOGIN }, env: TLS }, "o'brien"],
+  ])('gets the password, which is in no argument of kubectl, with %s', async (_, setup, user) => {
+    const { login, args, kubectlArgs } = await pasteWithPassword(
+      formatEtcdctl(buildSituation(setup), 'a', 'alarm list'),
+    );
+    expect(kubectlArgs).not.toContain('hunter2');
+    expect(login).toBe(`${user}:${PASSWORD}`);
+    expect(args).toEqual([...(await pasteEtcdctl({ ...setup, guard: {} })), 'alarm', 'list']);
   });
 
   test('is not run in a stand-in', () => {

@@ -43,13 +43,16 @@ test('the blocks are plain commands, and override the protection of a PVC only o
       // Only a dry run may be repeated, because a later attempt could delete a new object of the same name.
       .replace(/^for try in \$\(seq \d+\); do ([^&;]* --dry-run=server [^&;]*) && break; sleep \d+; done$/, '$1')
       // The error of a dry run may decide whether the other commands run.
-      .replace(/^! echo "\$\(([^&;]* --dry-run=server) 2>&1\)" \| grep -E '[^']*' &&/, '$1 &&');
+      .replace(/^! echo "\$\(([^&;]* --dry-run=server) 2>&1\)" \| grep -E '[^']*' &&/, '$1 &&')
+      // A password reaches etcdctl through the shell in its pod, or through the variable of a local etcdctl.
+      .replace(/^ *printf \S+ \w+:"\$\((kubectl .*)\)"/m, '$1')
+      .replace(/^ *ETCDCTL_USER=\w+:"\$\((kubectl .*)\)"/m, '$1');
     const lines = plain
       .replaceAll('\\\n', '')
       .split('\n')
       .filter((line) => !(BLOCKS_FOR_A_COPY.has(name) && /^ *(mv|openssl|etcd|etcdctl|etcdutl) /.test(line)));
     for (const line of lines) expect(line).toMatch(/^ *(kubectl |etcd-guard (restore|replace) |jq |rm |SSH |--)/);
-    expect(commands).not.toMatch(/\$\w|#|deletionProtection/);
+    expect(commands.replace('ETCDCTL_USER=$login', '')).not.toMatch(/\$\w|#|deletionProtection/);
     // A trailing dash removes the override.
     expect(commands).not.toMatch(/(?<!"persistentVolumeReclaimPolicy":"Retain"[^]*) pvc .*break-glass(?!-$)/m);
   }

@@ -10,7 +10,7 @@ import { CORRUPT_ALARM_WITHOUT_MEMBER } from '../../decision/last-copy.ts';
 import { chooseSuccessor } from '../../decision/successor.ts';
 import type { LeaderRef } from '../../decision/verdict.ts';
 import type { Answer } from '../../decision/situation.ts';
-import { formatEtcdctl } from '../../decision/messages/etcdctl.ts';
+import { formatEtcdctl, formatShellNote } from '../../decision/messages/etcdctl.ts';
 import { describeMissingMemberList } from '../../decision/messages/format.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
@@ -190,11 +190,7 @@ export function describeEtcdctlFallback({ cluster, object, kubectl }: SelectedCl
     .filter(({ pod }) => pods.find(({ name }) => name === pod)?.dataAtRisk === undefined)
     .find(({ role, health, pod, id }) => role === 'Follower' && health === 'Healthy' && pod && id);
   if (!leader || !successor?.id) return null;
-  const command = formatEtcdctl(
-    { guards: [guard], pods },
-    leader,
-    `move-leader ${quoteForShell(successor.id)}`,
-    kubectl,
-  );
-  return `in the pod of the last recorded leader: ${command}, which moves leadership to ${successor.pod ?? successor.id}.`;
+  const evidence = { guards: [guard], pods };
+  const command = formatEtcdctl(evidence, leader, `move-leader ${quoteForShell(successor.id)}`, kubectl);
+  return `in the pod of the last recorded leader${formatShellNote(evidence, leader)}: ${command}, which moves leadership to ${successor.pod ?? successor.id}.`;
 }

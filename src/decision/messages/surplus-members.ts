@@ -2,7 +2,7 @@ import { isOutOfRange } from '../ordinals.ts';
 import type { Advice } from '../../text/denial.ts';
 import { getMemberName, isLeader, type ClusterView, type MemberView } from '../cluster-view.ts';
 import type { Evidence } from '../situation.ts';
-import { formatEtcdctl } from './etcdctl.ts';
+import { formatEtcdctl, formatShellNote } from './etcdctl.ts';
 import { formatNames, MAX_NAMES_SHOWN } from './format.ts';
 import { formatRepairLink } from './repair-page.ts';
 
@@ -36,7 +36,7 @@ export function describeSurplusMembers(
       members,
       cause: `${names} ${verb} no pod, and StatefulSet ${set.name} (replicas: ${set.replicas}) will make none`,
       next: [
-        [`remove ${names} from etcd`, formatRemoveCommands(members, view, situation)],
+        buildRemoveAdvice(`remove ${names} from etcd`, members, view, situation),
         [`to keep ${pronoun} instead, scale up. See ${formatRepairLink('a-member-will-never-come-back')}`],
       ],
     };
@@ -73,10 +73,15 @@ export function splitPeerHost({ peerUrls: [url = ''] }: MemberView): readonly [l
   return [label, domain.join('.')];
 }
 
-function formatRemoveCommands(members: readonly MemberView[], view: ClusterView, situation: GuardsAndPods): string {
-  const healthyVoter = view.members.find(({ learner, health }) => !learner && health === 'Healthy');
-  return members
+function buildRemoveAdvice(
+  text: string,
+  members: readonly MemberView[],
+  view: ClusterView,
+  situation: GuardsAndPods,
+): Advice {
+  const pod = view.members.find(({ learner, health }) => !learner && health === 'Healthy')?.pods[0];
+  const commands = members
     .slice(0, MAX_NAMES_SHOWN)
-    .map(({ id }) => formatEtcdctl(situation, healthyVoter?.pods[0], `member remove ${id}`))
-    .join(' && ');
+    .map(({ id }) => formatEtcdctl(situation, pod, `member remove ${id}`));
+  return [`${text}${formatShellNote(situation, pod)}`, commands.join(' && ')];
 }

@@ -35,6 +35,14 @@ test('sends each printed command to the cluster that was asked', () => {
   expect(printed.join(' ').match(/(?<=kubectl )\S+/g)).toEqual(['--context=b', '--context=b', '--context=b']);
 });
 
+test('sends a password through standard input, and says what to do without a shell', () => {
+  const one = buildSnapshot([LEADER, FOLLOWER]);
+  const guard = { ...one.cluster.guard, login: { user: 'root', password: { name: 'etcd', key: 'password' } } };
+  expect(describeEtcdctlFallback({ ...one, cluster: { ...one.cluster, guard } })).toMatch(
+    /#an-image-without-a-shell\): printf .* \| kubectl -n default exec -i etcd-0 -- sh .* etcdctl move-leader a2, /,
+  );
+});
+
 test('names no successor whose PVC is being deleted', () => {
   const one = buildSnapshot([LEADER, FOLLOWER, { ...FOLLOWER, pod: 'etcd-2', id: 'a3' }]);
   const pods = one.cluster.pods.map((pod) => ({

@@ -16,6 +16,9 @@ interface FollowOptions extends Pick<RunOptions, 'env' | 'input'> {
   readonly pauseSeconds?: number;
 }
 
+/** Changes commands whose words in capitals have been replaced. */
+export type Edit = (commands: string) => string;
+
 interface Addition {
   readonly command: string;
   readonly options: string;
@@ -55,6 +58,7 @@ export class Page {
   readonly #etcd: RepairedEtcd;
   readonly #terminal: Terminal;
   readonly #additions: Addition[] = [];
+  readonly #edits: Edit[] = [];
 
   constructor(etcd: RepairedEtcd, terminal: Terminal) {
     this.#etcd = etcd;
@@ -64,6 +68,11 @@ export class Page {
   /** From now on, adds options to this command in each block. Only for options that the page tells the reader to add. */
   addOptions(command: string, options: string): void {
     this.#additions.push({ command, options: options.trim() });
+  }
+
+  /** From now on, edits each block. Only for edits that the page tells the reader to make. */
+  addEdit(edit: Edit): void {
+    this.#edits.push(edit);
   }
 
   /** Pastes the block, with its words in capitals replaced. */
@@ -106,6 +115,7 @@ export class Page {
     for (const { command, options } of this.#additions) {
       commands = commands.replaceAll(command, () => `${command} ${options}`);
     }
-    return fillIn(commands, { NS: namespace, NAME: name, CONTAINER: 'etcd', ...words });
+    const filledIn = fillIn(commands, { NS: namespace, NAME: name, CONTAINER: 'etcd', ...words });
+    return this.#edits.reduce((text, edit) => edit(text), filledIn);
   }
 }

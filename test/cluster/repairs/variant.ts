@@ -9,6 +9,8 @@ export interface Variant {
   readonly sidecar?: boolean;
   /** Starts etcd by test/fixtures/repairs/start.sh. */
   readonly scripted?: boolean;
+  /** Puts `sh` and `cat` into the PATH of etcd's container, as Bitnami's image has them. */
+  readonly shell?: boolean;
   /** Sets the initial cluster state with a flag instead of a variable. */
   readonly stateByFlag?: boolean;
   readonly env?: Readonly<Record<string, string>>;
@@ -44,6 +46,7 @@ function addToPod(pod: V1PodSpec, etcd: V1Container, variant: Variant): void {
   if (variant.configMap) mountConfigMap(pod, etcd, variant.configMap);
   if (variant.sidecar) addSidecar(pod, etcd);
   if (variant.scripted) startByScript(pod, etcd);
+  if (variant.shell) addShell(pod, etcd);
 }
 
 /** Probes come sooner, a member that ignores SIGTERM is killed sooner, and all members fit on two CPUs. */
@@ -92,6 +95,13 @@ function startByScript(pod: V1PodSpec, etcd: V1Container): void {
   etcd.command = ['/scripts/start.sh'];
   etcd.volumeMounts?.push({ name: 'shell', mountPath: '/shell' }, { name: 'scripts', mountPath: '/scripts' });
   pod.initContainers = [buildBusybox('shell', ['cp', '/bin/busybox', '/shell'], etcd)];
+}
+
+function addShell(pod: V1PodSpec, etcd: V1Container): void {
+  const copy = 'for name in sh cat; do /bin/busybox cp /bin/busybox /usr/local/sbin/$name; done';
+  pod.volumes = [...(pod.volumes ?? []), { name: 'programs', emptyDir: {} }];
+  etcd.volumeMounts?.push({ name: 'programs', mountPath: '/usr/local/sbin' });
+  pod.initContainers = [...(pod.initContainers ?? []), buildBusybox('programs', ['sh', '-c', copy], etcd)];
 }
 
 /** It has the restrictions and the mounts that etcd's container has so far. */

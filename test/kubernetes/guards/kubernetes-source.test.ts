@@ -873,14 +873,15 @@ describe('the advice about a voter without a pod', () => {
   });
 
   test.each([
-    [{ secretName: 'login' }, /--user="\$\(.+ login .+username.+\)":"\$\(.+ login .+password.+\)" member/],
-    [{ password: { name: 'login', key: 'password' } }, /--user=root:"\$\(.+ login .+password.+\)" member/],
+    [{ secretName: 'login' }, /printf %s "\$\(.+ login .+username.+\)":"\$\(.+ login .+password.+\)" \| kubectl /],
+    [{ password: { name: 'login', key: 'password' } }, /printf %s root:"\$\(.+ login .+password.+\)" \| kubectl /],
   ])('uses the EtcdGuard’s login %j, and hides the password', async (auth, option) => {
     api.put(statefulSetObject('etcd', 2));
     api.put(secretObject('login', { username: 'admin', password: 'hunter2' }));
     api.put(guardObject({ spec: { members: { auth } } }));
     const refusal = await getRefusal(deleteRequest('etcd-1', owned));
     expect(refusal).toMatch(option);
+    expect(refusal).toMatch(/Next: remove etcd-2 from etcd \(if .* no shell, see \S+#an-image-without-a-shell\):\n/);
     expect(refusal).not.toContain('hunter2');
   });
 

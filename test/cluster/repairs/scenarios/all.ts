@@ -1,4 +1,5 @@
 import type { Scenario } from '../scenario.ts';
+import { auditForward, auditShell } from './audit-log.ts';
 import { authorities, credentials } from './credentials.ts';
 import { colleague, context, crashing, deleted, silent } from './disturbances.ts';
 import { doomedStorage } from './doomed-storage.ts';
@@ -42,6 +43,8 @@ export const SCENARIOS: readonly Scenario[] = [
   wal,
   credentials,
   probes,
+  auditForward,
+  auditShell,
   single,
   unhooked,
   grow,

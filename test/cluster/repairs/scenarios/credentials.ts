@@ -1,15 +1,18 @@
-// An etcd cluster with TLS and a password, whose image has no program but etcd's.
+// An etcd cluster with TLS and a password, whose image has no shell.
 import type { V1Secret } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readBlock, readShownOutput } from '../../../harness/docs/blocks.ts';
+import { readShownOutput } from '../../../harness/docs/blocks.ts';
 import { encode } from '../../driver/etcd.ts';
 import { getScope } from '../../driver/scope.ts';
+import { Terminal } from '../../driver/terminal.ts';
 import { enableAuthentication } from '../access.ts';
 import type { RepairedEtcd } from '../etcd.ts';
+import { installEtcdPrograms } from '../etcd-programs.ts';
 import { installWithTls, makeCertificates } from '../install.ts';
 import { checkKeys } from '../keys.ts';
+import { forwardPort, logInByForward, saveClientFiles } from '../login.ts';
 import { Page } from '../page.ts';
 import { settle } from '../protection.ts';
 import type { Scenario, Site } from '../scenario.ts';
@@ -28,8 +31,7 @@ async function replaceLeader(site: Site): Promise<void> {
   const oldUid = await readClaimUid();
   await transferLeadership(etcd, 'etcd-2');
   writeFileSync(join(terminal.directory, 'old.txt'), `${OLD_PASSWORD}\n`);
-  page.addOptions('etcdctl', readBlock('docs/repair/README.md:tls'));
-  page.addOptions('etcdctl', readBlock('docs/repair/README.md:login', { SECRET: 'etcd-login', KEY }));
+  page.addEdit(await logInByForward(site, { SECRET: 'etcd-login', KEY }, VIA));
   page.addOptions('etcd-guard restore NAME -n NS', '--password-file old.txt');
 
   await page.watch('docs/repair/README.md:quorum', { POD: VIA }, /is healthy/);
@@ -45,28 +47,32 @@ async function replaceLeader(site: Site): Promise<void> {
   assert.notEqual(await readClaimUid(), oldUid);
 }
 
-async function changePassword({ etcd, terminal, page }: Site): Promise<void> {
+async function changePassword(site: Site): Promise<void> {
+  const { etcd, terminal, page } = site;
   const { user, password } = JSON.parse(await page.follow('docs/repair/alarms-and-credentials.md:secret'));
   assert.deepEqual(
     { user, password: { ...password, name: 'etcd' } },
     JSON.parse(readShownOutput('docs/repair/alarms-and-credentials.md:secret')),
   );
-  const words = { VIA, USER: user, SECRET: password.name, KEY: password.key, FILE: 'new.txt' };
+  const PORT = await forwardPort(site, VIA);
+  const words = { PORT, USER: user, SECRET: password.name, KEY: password.key, FILE: 'new.txt' };
   const change = (text: string) => {
     writeFileSync(join(terminal.directory, 'new.txt'), text);
     // The trace shows the arguments of each command.
-    return page.attempt('docs/repair/alarms-and-credentials.md:password', words, { env: { SHELLOPTS: 'xtrace' } });
+    return page.attempt('docs/repair/alarms-and-credentials.md:password-forward', words, {
+      env: { SHELLOPTS: 'xtrace' },
+    });
   };
-  page.addOptions('etcdctl', readBlock('docs/repair/README.md:tls'));
+  page.addOptions('etcdctl', await saveClientFiles(site));
 
   for (const unusable of ['two words\n', 'windows\r\n', '\n', '']) {
     const { exitCode, output } = await change(unusable);
     assert.notEqual(exitCode, 0);
-    assert.doesNotMatch(output, /kubectl exec/);
+    assert.doesNotMatch(output, /etcdctl/);
   }
   const { exitCode, output } = await change(`${NEW_PASSWORD}\n`);
   assert.equal(exitCode, 0, output);
-  assert.match(output, /kubectl exec .*former/);
+  assert.match(output, /\+ etcdctl .* user passwd/);
   assert.doesNotMatch(output, /latest/);
   const { data } = await etcd.cluster.request<V1Secret>('GET', `${etcd.path}/secrets/etcd-login`);
   assert.deepEqual(data, { [KEY]: encode(NEW_PASSWORD) });
@@ -78,16 +84,18 @@ export const credentials: Scenario = {
   keeps: ['first'],
   async run(site) {
     const { etcd, page } = site;
-    await installWithTls(etcd, { env: { ETCD_BCRYPT_COST: '4' } });
+    await installWithTls(etcd, { scripted: true, env: { ETCD_BCRYPT_COST: '4' } });
+    const terminal = new Terminal({ env: await installEtcdPrograms(site, 'etcdctl') });
+    const withEtcdctl = { ...site, terminal, page: new Page(etcd, terminal) };
     await makeCertificates(etcd, 'other-authority');
     await page.follow('docs/repair/alarms-and-credentials.md:authority', { PODS: etcd.members.join(' ') });
     await checkKeys(etcd, ['first']);
 
     await enableAuthentication(etcd, OLD_PASSWORD, KEY);
     etcd.etcdctlFlags.push(`--user=root:${OLD_PASSWORD}`);
-    await replaceLeader(site);
+    await replaceLeader(withEtcdctl);
 
-    await changePassword(site);
+    await changePassword(withEtcdctl);
     // The last --user counts.
     etcd.etcdctlFlags.push(`--user=root:${NEW_PASSWORD}`);
     await settle(etcd);

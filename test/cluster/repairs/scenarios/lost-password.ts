@@ -1,11 +1,12 @@
 // "The root password is lost" in docs/repair/alarms-and-credentials.md.
 import assert from 'node:assert/strict';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { readBlock } from '../../../harness/docs/blocks.ts';
 import { Terminal } from '../../driver/terminal.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { Writer } from '../../driver/writer.ts';
 import type { RepairedEtcd } from '../etcd.ts';
+import { installEtcdPrograms } from '../etcd-programs.ts';
 import { Page } from '../page.ts';
 import { UNCHANGED } from '../restore.ts';
 import type { Scenario, Site } from '../scenario.ts';
@@ -22,14 +23,6 @@ import {
 const NEW_PASSWORD = String.raw`new"pass'$HOME\n:%s`;
 
 type Variables = Readonly<Record<string, string>>;
-
-/** Takes etcd's programs from its image, so that they have the cluster's version. Returns a PATH with them. */
-async function installEtcdPrograms({ etcd, terminal }: Site): Promise<Variables> {
-  const exec = `kubectl exec etcd-0 -n ${etcd.namespace} -c etcd -- /shell/busybox`;
-  await terminal.paste(`mkdir bin
-    for name in etcd etcdctl etcdutl; do ${exec} cat /usr/local/bin/$name >bin/$name; chmod +x bin/$name; done`);
-  return { PATH: join(terminal.directory, 'bin') + delimiter + process.env['PATH'] };
-}
 
 /** The application has a user of its own, so it writes on while root's password is wrong. */
 async function startApplication(etcd: RepairedEtcd): Promise<Writer> {
@@ -116,7 +109,7 @@ export const lostPassword: Scenario = {
     // With rare commits, only a member that has stopped cleanly has the latest writes in its database.
     const chart = await prepareChart(etcd, { env: RARE_COMMITS, pod: { terminationGracePeriodSeconds: 30 } });
     await installChart(etcd, chart, 'old');
-    const env = await installEtcdPrograms(site);
+    const env = await installEtcdPrograms(site, 'etcd', 'etcdctl', 'etcdutl');
     const writer = await startApplication(etcd);
 
     await etcd.kubectl('delete', 'statefulset/etcd', `secret/${ROOT_PASSWORD.SECRET}`);

@@ -9,6 +9,7 @@ import { waitUntil } from '../../driver/wait.ts';
 import { crash } from '../damage.ts';
 import type { RepairedEtcd } from '../etcd.ts';
 import { awaitKeys } from '../keys.ts';
+import { logInByShell } from '../login.ts';
 import { Page } from '../page.ts';
 import { awaitGuarded } from '../protection.ts';
 import { DONE, forceFrom } from '../restore.ts';
@@ -90,7 +91,7 @@ export const metricsPassword: Scenario = {
   keeps: ['first'],
   async run(site) {
     const { etcd, terminal, restore } = site;
-    await installChart(etcd, await prepareChart(etcd), PASSWORD);
+    await installChart(etcd, await prepareChart(etcd, { shell: true }), PASSWORD);
     writeFileSync(join(terminal.directory, 'password.txt'), `${PASSWORD}\n`);
     const login = ['--password-file', 'password.txt'];
     await restore.expect(DONE, /Restored/, [...forceFrom(VIA), ...login]);
@@ -98,7 +99,7 @@ export const metricsPassword: Scenario = {
     await awaitGuardedByMetrics(etcd);
 
     const page = new Page(etcd, terminal);
-    page.addOptions('etcdctl', readBlock('docs/repair/README.md:login', ROOT_PASSWORD));
+    page.addEdit(logInByShell(site, ROOT_PASSWORD));
     page.addOptions('etcd-guard replace POD', login.join(' '));
     const refusal = await page.attempt('docs/repair/members.md:replace', { POD: 'etcd-2' }, { input: 'yes\n' });
     assert.equal(refusal.exitCode, 1, refusal.output);

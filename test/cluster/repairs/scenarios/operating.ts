@@ -11,6 +11,8 @@ import { enableAuthentication } from '../access.ts';
 import type { RepairedEtcd } from '../etcd.ts';
 import { install, installWithTls } from '../install.ts';
 import { awaitKeys, checkKeys, writeKeys } from '../keys.ts';
+import { logInByShell } from '../login.ts';
+import type { Edit } from '../page.ts';
 import { awaitGuarded, settle } from '../protection.ts';
 import { DONE, forceSnapshot } from '../restore.ts';
 import { retry } from '../retry.ts';
@@ -57,19 +59,18 @@ async function findLeader(etcd: RepairedEtcd): Promise<string> {
   return etcd.members[ids.indexOf(id)] ?? assert.fail('etcd has no leader');
 }
 
-/** Runs the runbooks' etcdctl commands, with these options added. */
-async function runEtcdctl(site: Site, options: readonly string[]): Promise<void> {
+/** Runs the runbooks' etcdctl commands, after this edit. */
+async function runEtcdctl(site: Site, edit: Edit = (command) => command): Promise<void> {
   const { etcd, terminal } = site;
-  const addOptions = (command: string): string => command.replace('etcdctl', () => ['etcdctl', ...options].join(' '));
   for (const command of listExecCommands().filter((line) => line.includes('etcdctl'))) {
-    await expectOutput(site, addOptions(command));
+    await expectOutput(site, edit(fillIn(command, getNames(etcd))));
   }
 
   const leader = await findLeader(etcd);
   const follower = leader === 'etcd-0' ? 'etcd-1' : 'etcd-0';
   const words = { ...getNames(etcd), LEADER: leader, ID: await etcd.readMemberId(follower) };
   await terminal.paste(
-    addOptions(readInlineCode('docs/runbooks/EtcdGuardHandOffsFail.md', 'kubectl -n NS exec LEADER', words)),
+    edit(readInlineCode('docs/runbooks/EtcdGuardHandOffsFail.md', 'kubectl -n NS exec LEADER', words)),
   );
   assert.equal(await findLeader(etcd), follower);
 }
@@ -109,12 +110,12 @@ async function recreateGuard({ etcd, terminal }: Site): Promise<void> {
 }
 
 /** The runbook EtcdGuardNoLeader says that a login fails without a quorum. */
-async function logInWithoutQuorum({ etcd, terminal }: Site, options: readonly string[]): Promise<void> {
+async function logInWithoutQuorum({ etcd, terminal }: Site, edit: Edit): Promise<void> {
   const command = listRunbookCommands('EtcdGuardNoLeader.md').find((line) => line.includes('etcdctl')) ?? '';
   await etcd.patchGuard({ suspend: true });
   await retry('etcd is scaled down', () => etcd.kubectl('scale', 'statefulset/etcd', '--replicas=1'));
   await waitUntil('only etcd-0 is left', () => etcd.pods.size === 1);
-  const { output } = await terminal.attempt(`${fillIn(command, getNames(etcd))} ${options.join(' ')}`);
+  const { output } = await terminal.attempt(edit(fillIn(command, getNames(etcd))));
   assert.match(output, /deadline exceeded|no leader/);
   await etcd.kubectl('scale', 'statefulset/etcd', '--replicas=3');
   await etcd.patchGuard({ suspend: false });
@@ -127,30 +128,26 @@ export const runbooks: Scenario = {
   async run(site) {
     await install(site.etcd);
     await runInReplica(site);
-    await runEtcdctl(site, []);
+    await runEtcdctl(site);
     await recreateGuard(site);
   },
 };
 
 export const options: Scenario = {
   name: 'options',
-  summary: "the runbooks' etcdctl commands with the options for TLS and a password",
+  summary: "the runbooks' etcdctl commands with TLS and a password",
   keeps: ['first'],
   async run(site) {
     const { etcd } = site;
     const password = `it's "$HOME" now`;
-    await installWithTls(etcd, { env: { ETCD_BCRYPT_COST: '4' } });
+    await installWithTls(etcd, { shell: true, env: { ETCD_BCRYPT_COST: '4' } });
     await enableAuthentication(etcd, password);
     etcd.etcdctlFlags.push(`--user=root:${password}`);
     await settle(etcd);
-    const login = readBlock('docs/repair/README.md:login', {
-      NS: etcd.namespace,
-      SECRET: 'etcd-login',
-      KEY: 'password',
-    });
-    const flags = [readBlock('docs/repair/README.md:tls').trim(), login.trim()];
-    await runEtcdctl(site, flags);
-    await logInWithoutQuorum(site, flags);
+    const logIn = logInByShell(site, { SECRET: 'etcd-login', KEY: 'password' });
+    const edit: Edit = (command) => `${logIn(command)} ${readBlock('docs/repair/README.md:tls')}`;
+    await runEtcdctl(site, edit);
+    await logInWithoutQuorum(site, edit);
   },
 };
 

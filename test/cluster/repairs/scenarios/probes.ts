@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readBlock } from '../../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../../harness/docs/inline-code.ts';
 import { isReady } from '../../driver/pods.ts';
 import { waitUntil } from '../../driver/wait.ts';
 import { enableAuthentication } from '../access.ts';
@@ -13,7 +14,6 @@ import type { Scenario, Site } from '../scenario.ts';
 import { VIA } from '../steps.ts';
 
 const ENDPOINTS_OPTION = /--endpoints=\S+ /;
-const USER_OPTION = /--user=.*\)"/;
 const CERTIFICATE_OPTIONS = readBlock('docs/repair/README.md:tls').trim().replace(ENDPOINTS_OPTION, '');
 
 async function logInForProbes(etcd: RepairedEtcd): Promise<void> {
@@ -30,18 +30,16 @@ async function logInForProbes(etcd: RepairedEtcd): Promise<void> {
   await settle(etcd);
 }
 
-/** Takes step 3 of "A new password", which works only without the two options that the pod sets. */
+/** Takes step 3 of "A new password", which works only without the option that the pod sets. */
 async function changePassword({ etcd, terminal }: Site): Promise<void> {
   const words = { NS: etcd.namespace, VIA, USER: 'root', SECRET: 'etcd-login', KEY: 'password', FILE: 'new.txt' };
   const tls = readBlock('docs/repair/README.md:tls').trim();
-  const commands = readBlock('docs/repair/alarms-and-credentials.md:password', words).replace(
-    'etcdctl',
-    `etcdctl ${tls}`,
-  );
+  const lines = readBlock('docs/repair/alarms-and-credentials.md:password-forward', words).trim().split('\n');
+  const inPod = readInlineCode('docs/repair/alarms-and-credentials.md', 'kubectl exec -i VIA', words);
+  const commands = lines.toSpliced(1, 2, inPod.replace('etcdctl', `etcdctl ${tls}`)).join('\n');
   writeFileSync(join(terminal.directory, words.FILE), 'latest\n');
-  await assert.rejects(terminal.paste(commands.replace(USER_OPTION, '')), /conflicting env.*ETCDCTL_ENDPOINTS/);
-  await assert.rejects(terminal.paste(commands.replace(ENDPOINTS_OPTION, '')), /conflicting env.*ETCDCTL_USER/);
-  await terminal.paste(commands.replace(USER_OPTION, '').replace(ENDPOINTS_OPTION, ''));
+  await assert.rejects(terminal.paste(commands), /conflicting env.*ETCDCTL_ENDPOINTS/);
+  await terminal.paste(commands.replace(ENDPOINTS_OPTION, ''));
 }
 
 export const probes: Scenario = {

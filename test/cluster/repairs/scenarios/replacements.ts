@@ -2,7 +2,6 @@
 import type { V1ConfigMap } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
 import { stringify } from 'yaml';
-import { readBlock } from '../../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../../harness/docs/inline-code.ts';
 import { findMemberRow } from '../../driver/member-table.ts';
 import { pause, waitUntil } from '../../driver/wait.ts';
@@ -11,6 +10,7 @@ import { crash, loseVolume } from '../damage.ts';
 import type { RepairedEtcd } from '../etcd.ts';
 import { install } from '../install.ts';
 import { apply } from '../manifests.ts';
+import { logInByShell } from '../login.ts';
 import { answerPrompts } from '../page.ts';
 import { awaitGuarded } from '../protection.ts';
 import { retry } from '../retry.ts';
@@ -100,14 +100,14 @@ export const bitnami: Scenario = {
   async run(site) {
     const { etcd, page } = site;
     const words = { VIA, POD: 'etcd-2', PVC: 'data-etcd-2' };
-    await install(etcd, { sidecar: true });
+    await install(etcd, { sidecar: true, shell: true });
     await enableAuthentication(etcd, 'secret', 'root.password');
     etcd.etcdctlFlags.push('--user=root:secret');
     await transferLeadership(etcd, VIA);
     await loseVolume(etcd);
 
     const login = { SECRET: 'etcd-login', KEY: String.raw`root\.password` };
-    page.addOptions('etcdctl', readBlock('docs/repair/README.md:login', login));
+    page.addEdit(logInByShell(site, login));
     await page.follow('docs/repair/members.md:prepare');
     const { metadata } = await etcd.readPod('etcd-2');
     await page.follow('docs/repair/members.md:pending', words);
