@@ -11,6 +11,7 @@ import {
   hasDeletionProtection,
   listProtectedClaims,
   listRecordedClaims,
+  type RecordedClaim,
 } from '../kubernetes/guards/deletion-protection.ts';
 import { PROTECT_LABEL } from '../kubernetes/guards/protection.ts';
 import type { Protection } from '../kubernetes/guards/unprotected-pods.ts';
@@ -53,6 +54,11 @@ export function buildDeletionProtectedCondition(
         : 'no member with data on a PVC has answered';
     return buildFalseCondition('NoClaimRecorded', `deletion protection is on, but keeps nothing: ${cause}`);
   }
+  return buildRecordedCondition(recorded, unprotected);
+}
+
+/** Builds the DeletionProtected condition of a guard that has recorded some claims. */
+function buildRecordedCondition(recorded: readonly RecordedClaim[], unprotected: UnprotectedClaims): ConditionState {
   if (recorded.some(({ uid }) => unprotected.get(uid) === 'optedOut')) {
     return buildFalseCondition(
       'NamespaceOptedOut',
