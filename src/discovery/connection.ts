@@ -78,12 +78,18 @@ export function formSeveralClusters(members: readonly Member[], testResult: Conn
   return testResult.kind === 'separate-clusters' || (members.length > 1 && members.every(startsStandalone));
 }
 
+/** Says that the members don't form one cluster. Returns null if nothing shows that. */
+export function describeSeparateClusters(members: readonly Member[], testResult: ConnectionTestResult): string | null {
+  if (testResult.kind === 'separate-clusters') return `${testResult.message}: ${NOT_ONE_CLUSTER}`;
+  return formSeveralClusters(members, testResult)
+    ? `each of its pods runs a separate etcd cluster, without peers (--initial-cluster): ${NOT_ONE_CLUSTER}`
+    : null;
+}
+
 /** Returns why an EtcdGuard for these members would not work, or null if no reason is known. */
 function findObstacle(members: readonly Member[], testResult: ConnectionTestResult): string | null {
-  if (testResult.kind === 'separate-clusters') return `${testResult.message}: ${NOT_ONE_CLUSTER}`;
-  if (formSeveralClusters(members, testResult)) {
-    return `each of its pods runs a separate etcd cluster, without peers (--initial-cluster): ${NOT_ONE_CLUSTER}`;
-  }
+  const separateClusters = describeSeparateClusters(members, testResult);
+  if (separateClusters !== null) return separateClusters;
   if (testResult.kind === 'reached') return null;
   if (testResult.kind === 'settings-rejected')
     return `${testResult.message}. ${adviseOnRejection(members, testResult)}`;

@@ -372,6 +372,7 @@ const CAUSES: Readonly<Record<string, Cause>> = {
   notGrpc: { kind: 'NotGrpc' },
   expired: { kind: 'CertificateRejected', text: 'certificate expired' },
   login: { kind: 'LoginRejected', text: 'authentication failed' },
+  noRole: { kind: 'RoleMissing', method: 'Status', user: null },
   noUser: { kind: 'UserMissing', method: 'Status', user: null },
 };
 

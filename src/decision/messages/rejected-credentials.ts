@@ -36,8 +36,12 @@ export function formatCredentialsAdvice({ namespace, name }: Pick<Guard, 'namesp
  * `init` can't read Secrets, and takes the members' own certificate.
  */
 export function describeCertificateLogin(guard: Guard): string | null {
-  if (guard.usesTls !== true || guard.login !== undefined) return null;
+  if (!mayLogInByCertificate(guard)) return null;
   return `If etcd's user logs in by certificate, keep this EtcdGuard, ${describeLocalInit(guard)}`;
+}
+
+function mayLogInByCertificate({ usesTls, login }: Guard): boolean {
+  return usesTls === true && login === undefined;
 }
 
 /** Returns the next step if members want a certificate that auto-protect may not read, or else null. */
@@ -69,10 +73,20 @@ export function describeChangedCredentials(context: MessageContext): Change | nu
 
 function describeChangedLogin(guard: Guard, context: MessageContext): Change | null {
   const answers = listAnswers(context);
+  if (!answers.map(getRejectedSetting).includes('login')) return null;
   if (answers.some(lacksUser)) {
     return { why: 'etcd now requires authentication.', next: [[formatCredentialsAdvice(guard)]] };
   }
-  if (!answers.map(getRejectedSetting).includes('login')) return null;
+  // Without a password, etcd can only have rejected the user that it takes from the certificate's common name.
+  if (mayLogInByCertificate(guard)) {
+    return {
+      why: `The client certificate in spec.members.tls of EtcdGuard ${formatGuardName(context)} names no etcd user with the role root. That certificate was replaced, or etcd's authentication has changed.`,
+      next: [
+        [`if etcd's user logs in by certificate, ${describeLocalInit(guard)}`],
+        [`if that user has a password, ${formatCredentialsAdvice(guard)}`],
+      ],
+    };
+  }
   return {
     why: 'Authentication worked before, so the user or the password has changed, in etcd or in the Secret.',
     next: [

@@ -1,25 +1,19 @@
 import { describeHowToProtect } from '../../decision/messages/deletion-protection.ts';
-import { describeLocalInit } from '../../decision/messages/guard-command.ts';
 import { MAY_RUN_ELSEWHERE } from '../../decision/messages/out-of-reach.ts';
-import { PASSWORD_LINK } from '../../decision/messages/rejected-credentials.ts';
-import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
 import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { getClaimNames } from '../../kubernetes/members/claims.ts';
 import { describeCrowdedNode, describeEphemeralData, type NodeCache } from '../../status/placement.ts';
 import type { Json } from '../../text/json.ts';
 import { CLIENT_PORT, findClientUrl, listensOnlyLocally } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
-import { discoverConnection, formSeveralClusters, type DiscoveredConnection } from '../connection.ts';
-import { mayBeBehindMesh, MESH_ADVICE, wantsUser } from '../diagnosis.ts';
 import type { OptionalReader } from '../optional-reader.ts';
-import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
 import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
 import { buildBudget, readDisruptionBudgets } from './budget.ts';
 import { describePolicyChanges, getKeptPolicy, withReleasedFields } from './changes.ts';
 import { buildGuardObjects } from './guard-objects.ts';
 import { proposePolicy } from './policy.ts';
+import { proposeConnection } from './proposed-connection.ts';
 import type { EtcdNamespace, ExistingGuard } from './read-namespaces.ts';
-import { keepUserSecrets } from './user-secrets.ts';
 
 /** The objects that protect an etcd cluster, with notes for the user. */
 export interface Protection {
@@ -30,8 +24,6 @@ export interface Protection {
   readonly objects: readonly Json[] | null;
   readonly notes: readonly string[];
 }
-
-type TlsSpec = NonNullable<MembersSpec['tls']>;
 
 /** The means by which `init` learns more about an etcd than its namespace shows. */
 export interface InitContext {
@@ -70,20 +62,13 @@ export async function proposeProtection(
       `EtcdGuard ${cluster.name} selects other pods, and replacing it would leave them unprotected: delete it if they need no protection, or write an EtcdGuard with another name (docs/reference/etcdguard.md)`,
     );
   }
-  const discovered = await discoverConnection(cluster, namespace.namespaceData, testConnection);
-  const connectionObstacle = findConnectionObstacle(cluster, discovered, existing);
-  if (connectionObstacle !== null) return skip(connectionObstacle);
-  const { connection, testResult } = discovered;
+  const connection = await proposeConnection(cluster, namespace, existing, testConnection);
+  if (connection.obstacle !== null) return skip(connection.obstacle);
+  const { members, testResult } = connection;
   const policy = await proposePolicy(cluster, testResult.kind === 'reached' ? testResult.voters : 0, reader);
-  const { members, notes: secretNotes } = keepUserSecrets(connection.spec, existing);
   const objects = buildGuardObjects(cluster, members, withReleasedFields(policy.spec, existing));
-  const unreadTls = getUnreadTls(members, namespace);
   const notes = [
     ...connection.notes,
-    testResult.message,
-    ...adviseOnFailedTest(cluster, testResult, existing, unreadTls),
-    ...warnOfUnreadSecrets(cluster, unreadTls),
-    ...secretNotes,
     ...warnOfVotersWithoutPod(testResult, policy.size, cluster.members.length),
     ...policy.notes,
     ...describePolicyChanges(existing, policy.spec),
@@ -94,52 +79,6 @@ export async function proposeProtection(
   const budget = budgets && buildBudget(cluster, policy.size, budgets);
   if (budget === null) return { objects, notes };
   return { objects: [budget, ...objects], notes: [...notes, BUDGET_NOTE] };
-}
-
-/** Returns why the connection rules out an EtcdGuard, or null. A missing password does not, since it can be added. */
-function findConnectionObstacle(
-  { members }: DiscoveredCluster,
-  { obstacle, testResult }: DiscoveredConnection,
-  existing: EtcdGuard | undefined,
-): string | null {
-  if (!wantsUser(testResult) || formSeveralClusters(members, testResult)) return obstacle;
-  const auth = existing?.spec.members.auth;
-  // The manifests keep an existing password only if it is given by `secretName`.
-  const wouldDropPassword = auth !== undefined && auth.secretName === undefined;
-  return wouldDropPassword ? obstacle : null;
-}
-
-/** Returns a note if the proposed EtcdGuard needs a further step before it reaches etcd. */
-function adviseOnFailedTest(
-  { members }: DiscoveredCluster,
-  testResult: ConnectionTestResult,
-  existing: EtcdGuard | undefined,
-  unreadTls: TlsSpec,
-): readonly string[] {
-  if (mayBeBehindMesh(members, testResult)) return [MESH_ADVICE];
-  // With another client certificate, etcd may need no password.
-  if (unreadTls.keySecret !== undefined) return [];
-  if (!wantsUser(testResult) || existing?.spec.members.auth !== undefined) return [];
-  return [
-    `warning: etcd-guard can't protect this etcd without a password, and its pods show none. After you apply this, add the password (${PASSWORD_LINK})`,
-  ];
-}
-
-/** Returns the TLS settings if `init` may not read their Secrets, as in etcd-guard's pod. Otherwise returns none. */
-function getUnreadTls({ tls = {} }: MembersSpec, { namespaceData }: EtcdNamespace): TlsSpec {
-  return namespaceData.secrets === null ? tls : {};
-}
-
-function warnOfUnreadSecrets(cluster: DiscoveredCluster, tls: TlsSpec): readonly string[] {
-  const { secrets } = listReferencedObjects({ tls });
-  if (secrets.length === 0) return [];
-  const certificate =
-    tls.keySecret === undefined
-      ? ''
-      : ' etcd may also reject this client certificate, as when root logs in by another.';
-  return [
-    `warning: applying this lets etcd-guard read Secret ${secrets.join(' and ')}, which init can't read from here, and which may hold the CA's private key.${certificate} To check that, ${describeLocalInit(cluster)}`,
-  ];
 }
 
 /** Returns a note if the members have PVCs, and their EtcdGuard keeps its `deletionProtection: false`. */

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { parseAllDocuments } from 'yaml';
 import { propose } from '../../../src/discovery/init/init.ts';
 import type { MembersSpec } from '../../../src/discovery/spec-fragment.ts';
 import type { ConnectionTestResult, ConnectionTest } from '../../../src/discovery/connection-check.ts';
@@ -224,6 +225,79 @@ describe('etcd-guard init', () => {
     expect(out.includes(`    ${field}:\n      secretName: mine\n  policy:`)).toBe(isKept);
     expect(/resourceNames:\s+- mine\n/.test(out)).toBe(isKept);
     expect(err.includes('Secret mine')).toBe(isKept);
+  });
+
+  describe('for an EtcdGuard with connection settings', () => {
+    const WITH_TLS = `
+volumes: [{name: pki, secret: {secretName: server}}]
+containers:
+  - name: etcd
+    command: [etcd, '--listen-client-urls=https://0.0.0.0:2379', '--initial-cluster={peers}']
+    args: [--cert-file=/pki/tls.crt, --key-file=/pki/tls.key, --trusted-ca-file=/pki/ca.crt]
+    volumeMounts: [{name: pki, mountPath: /pki}]
+`;
+    const PASSWORD = { name: 'login', key: 'ETCD_ROOT_PASSWORD' };
+    const PASSWORD_VARIABLE = `    env: [{name: ETCD_ROOT_PASSWORD, valueFrom: {secretKeyRef: ${JSON.stringify(PASSWORD)}}}]`;
+    const ROOT_TLS = {
+      ca: { secret: { name: 'server', key: 'ca.crt' } },
+      cert: { secret: { name: 'root', key: 'tls.crt' } },
+      keySecret: { name: 'root', key: 'tls.key' },
+    };
+    const SEEN = { quorumSeenTime: '2026-01-15T12:00:00Z' };
+    const REJECTED: ConnectionTestResult = { kind: 'settings-rejected', message: 'tried' };
+
+    /** Runs init without permission to read Secrets, and returns what it prints for the connection. */
+    async function runInPod(podSpec: string, members: MembersSpec, status = {}, result = INCONCLUSIVE) {
+      const kubernetes = new FakeKubernetes(...buildPods(podSpec), guardObject({ spec: { members }, status }));
+      kubernetes.fault = ({ plural }) => (plural === 'secrets' ? new ApiError('forbidden', 'no') : null);
+      const { out, err } = await run(kubernetes, {}, result);
+      const objects = parseAllDocuments(out).map((document) => document.toJS());
+      return {
+        members: objects.find(({ kind }) => kind === 'EtcdGuard')?.spec.members,
+        readableSecrets: objects.find(({ kind }) => kind === 'Role')?.rules[0].resourceNames,
+        err,
+      };
+    }
+
+    test.each([reachedResult(3), INCONCLUSIVE, REJECTED])(
+      "keeps a certificate that has worked, and its Role, if it can't read Secrets: $kind",
+      async (result) => {
+        expect(await runInPod(WITH_TLS, { tls: ROOT_TLS }, SEEN, result)).toEqual({
+          members: { tls: ROOT_TLS },
+          readableSecrets: ['root', 'server'],
+          err: expect.stringMatching(/keeps spec\.members.*`kubectl etcd-guard init etcd -n default \|/),
+        });
+      },
+    );
+
+    test("keeps a password that the pods take from a Secret whose keys it can't see", async () => {
+      const members = { auth: { password: PASSWORD } };
+      const podSpec = `${PLAIN_FLAGS}    envFrom: [{secretRef: {name: login}}]`;
+      expect(await runInPod(podSpec, members, SEEN)).toMatchObject({ members, readableSecrets: ['login'] });
+    });
+
+    test("adds the pods' password to the settings that it keeps", async () => {
+      const { members } = await runInPod(WITH_TLS + PASSWORD_VARIABLE, { tls: ROOT_TLS }, SEEN);
+      expect(members).toEqual({ tls: ROOT_TLS, auth: { password: PASSWORD } });
+    });
+
+    test.each<[string, MembersSpec, object]>([
+      ['have never worked', { tls: ROOT_TLS }, {}],
+      ['lack the TLS that etcd now serves', { auth: { password: PASSWORD } }, SEEN],
+    ])('replaces settings that %s', async (_, settings, status) => {
+      const { members } = await runInPod(WITH_TLS, settings, status);
+      expect(members.tls.keySecret).toEqual({ name: 'server', key: 'tls.key' });
+    });
+
+    test('replaces a password that the pods no longer use, which it can tell without the Secrets', async () => {
+      const old = { auth: { password: { name: 'old', key: 'password' } } };
+      expect((await runInPod(PLAIN_FLAGS + PASSWORD_VARIABLE, old, SEEN)).members.auth.password).toEqual(PASSWORD);
+    });
+
+    test('prints nothing for pods that have split into several clusters', async () => {
+      const split: ConnectionTestResult = { kind: 'separate-clusters', message: 'tried' };
+      expect((await runInPod(WITH_TLS, { tls: ROOT_TLS }, SEEN, split)).members).toBeUndefined();
+    });
   });
 
   test('prints the port when it is not the default', async () => {

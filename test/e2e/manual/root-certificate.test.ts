@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { readBlock } from '../../harness/docs/blocks.ts';
+import { readInlineCode } from '../../harness/docs/inline-code.ts';
 import type { EtcdCluster } from '../../harness/etcd/etcd-cluster.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { UnprotectedCluster } from '../../harness/installations/unprotected-cluster.ts';
@@ -137,5 +138,29 @@ describe('in sequence', { timeout: MINUTES_MS }, () => {
     await expect.poll(() => readGuard('.status.health'), POLL).toBe('3/3');
     expect(await readGuard('.metadata.uid')).toBe(uid);
     await expectDataToBeKept();
+  });
+
+  test("the runbook's init, which runs in etcd-guard's pod, keeps the certificate that works", async () => {
+    const command = readInlineCode('docs/runbooks/EtcdGuardUnguardedPods.md', `${IN_POD} init`, VALUES);
+    const working = await readGuard('.spec.members');
+    const output = await checkout.show(command);
+    expect(await readGuard('.spec.members')).toBe(working);
+    expect(output).toContain('tried from here: 3/3 healthy');
+    await cluster.waitForProtection('denied');
+  });
+
+  test("with the server's certificate, the denial names the certificate, and its command repairs that", async () => {
+    const tls = {
+      cert: { secret: { name: 'etcd-certs', key: 'server.pem' } },
+      keySecret: { name: 'etcd-certs', key: 'server-key.pem' },
+    };
+    await checkout.paste(
+      `kubectl patch etcdguard etcd --type=merge -p '${JSON.stringify({ spec: { members: { tls } } })}'`,
+    );
+    const denial = await checkout.show('kubectl delete pod etcd-1 --dry-run=server');
+    expect(denial).toContain('The client certificate in spec.members.tls of EtcdGuard default/etcd names no etcd user');
+    await checkout.paste(findInitCommand(denial));
+    expect(await readGuard('.spec.members.tls.keySecret.name')).toBe('etcd-root-client-certs');
+    await cluster.waitForProtection('denied');
   });
 });
