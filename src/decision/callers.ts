@@ -1,4 +1,4 @@
-import type { Caller, Operation, Policy } from './situation.ts';
+import type { Caller, Operation, Policy, RequestFacts } from './situation.ts';
 
 const GROUP_PREFIX = 'group:';
 
@@ -30,6 +30,14 @@ export const CONTROLLER_MANAGER = 'system:kube-controller-manager';
 /** True for the garbage collector, and for the account that it shares where controllers have none of their own. */
 export function mayBeGarbageCollector(caller: Caller | undefined): boolean {
   return caller?.name === GARBAGE_COLLECTOR || caller?.name === CONTROLLER_MANAGER;
+}
+
+/**
+ * True if the garbage collector deletes the pod. Of the controllers that share an account, only the garbage collector
+ * names the pod's uid as a precondition.
+ */
+export function isGarbageCollection({ user, preconditionUid }: RequestFacts): boolean {
+  return user.name === GARBAGE_COLLECTOR || (user.name === CONTROLLER_MANAGER && preconditionUid !== null);
 }
 
 /** True for the controllers of node and device taints, and for the account that they may share with all others. */

@@ -1,3 +1,4 @@
+import { isGarbageCollection } from './callers.ts';
 import {
   isLeader,
   hasQuorum,
@@ -147,12 +148,26 @@ function followsPod(data: DataRetention, writesOnlyToClaims: boolean): boolean {
   return data.kind === 'unknown' && data.viaClaimDeletion !== true && writesOnlyToClaims;
 }
 
+/** True if deletion protection is on. An EtcdGuard from a file has none. */
+export function protectsData({ policy, podsFrom }: Pick<GuardForRules, 'policy' | 'podsFrom'>): boolean {
+  return policy.deletionProtection !== false && podsFrom !== 'addresses';
+}
+
 /**
- * True if the policy accepts a temporary loss of quorum. That never applies if the target's volume
- * would be lost, because the other members might not have its data.
+ * True if the target's data is known to be lost with it, and deletion protection covers the request. The garbage
+ * collector is exempt: the pod's owner is already deleted, and an uninstall would hang.
+ */
+export function protectsDataInPod({ guard, situation }: Pick<RuleContext, 'guard' | 'situation'>): boolean {
+  if (guard === null || !protectsData(guard)) return false;
+  return situation.target.data.kind === 'lost' && !isGarbageCollection(situation.request);
+}
+
+/**
+ * True if the policy accepts a temporary loss of quorum. That never applies if the target's volume would be lost, or
+ * data in the pod that is protected, because the loss might then be permanent.
  */
 export function acceptsDowntime(context: Pick<RuleContext, 'guard' | 'situation'>): boolean {
-  return context.guard?.policy.quorum === 'Warn' && !losesVolume(context);
+  return context.guard?.policy.quorum === 'Warn' && !losesVolume(context) && !protectsDataInPod(context);
 }
 
 /** True if the target is the confirmed leader and the only voter. */

@@ -60,7 +60,10 @@ export interface Policy {
    * Also, etcd's operator gets a warning instead of a denial. Defaults to `Deny`.
    */
   readonly shutdown?: 'Deny' | 'Allow' | undefined;
-  /** Unless false, the claims in `status.volumes` are kept even while etcd is stopped or its guard is suspended. */
+  /**
+   * Unless false, the claims in `status.volumes` are kept even while etcd is stopped or its guard is suspended, and
+   * `quorum: Warn` does not cover a pod whose data is lost with it.
+   */
   readonly deletionProtection?: boolean | undefined;
   /** The lag, in raft entries, at which a voter no longer counts as healthy. */
   readonly maxRaftLag: number;
@@ -131,6 +134,8 @@ export interface Guard extends GuardForRules {
   readonly statefulSets?: readonly StatefulSetState[];
   /** For how much longer the metrics may be silent before deletions are allowed. Absent if silence denies for good. */
   readonly remainingSilenceMs?: number;
+  /** The tool that applies the EtcdGuard, and would revert a patch. Absent if none is known. */
+  readonly managedBy?: string;
   /** Set if the members serve TLS. */
   readonly usesTls?: true;
   /** Set if auto-protect made it without credentials, and may not read any. */
@@ -209,13 +214,14 @@ export type DataRetention =
   | { readonly kind: 'retained'; readonly onHostPath?: true }
   /**
    * The data is lost. `where` is a phrase such as `on an emptyDir`. `inContainer` is set if the
-   * data is not on any volume, so a restart loses it too.
+   * data is not on any volume, so a restart loses it too, and `mayBeInContainer` if that is unknown.
    */
   | {
       readonly kind: 'lost';
       readonly where: string;
       readonly viaClaimDeletion?: true;
       readonly inContainer?: true;
+      readonly mayBeInContainer?: true;
     }
   | {
       readonly kind: 'unknown';

@@ -1,6 +1,8 @@
 import { getMemberName, type MemberView } from '../decision/cluster-view.ts';
 import {
+  buildDisposableDataAdvice,
   buildUnprotectAdvice,
+  SNAPSHOT_ADVICE,
   UNPROTECTED_IN_AUDIT_MODE,
   type DeletionProtector,
 } from '../decision/messages/deletion-protection.ts';
@@ -146,7 +148,7 @@ function explainClaimsOfStoppedSet(shrink: Shrink): Explanation {
 }
 
 function explainTooFewVoters(
-  { kind, removedCount, remainingCount, requiredCount, losingData }: TooFewVoters,
+  { kind, removedCount, remainingCount, requiredCount, losingData, isDataProtected }: TooFewVoters,
   shrink: Shrink,
   { view, lostNodeRepair, hasUnreadClaim }: ClusterObservation,
 ): Explanation {
@@ -158,11 +160,23 @@ function explainTooFewVoters(
   const cluster = describeCluster(shrink);
   const effect = remainingCount < view.quorum ? `would stop ${cluster}` : `would leave ${cluster} too few voters`;
   if (kind === 'allow') return toWarning(shrink, `by policy, although it ${effect} (${voterSummary})`);
+  if (isDataProtected) return toDenial({ ...describeProtectedData(shrink, effect), details: voterSummary });
   const why = [`${describeShrink(shrink)} ${effect}.`, describeDataLoss(shrink)];
   // No repair helps if the change leaves too few voters even when all are healthy.
   const repair = view.voters - removedCount >= view.quorum ? lostNodeRepair : null;
   const voterSteps = shrink.to > 0 ? [shrink.voterAdvice, repair].flatMap((step) => (step ? [step] : [])) : [];
   return toDenial({ why, next: [...voterSteps, ...buildAdvice(shrink)], details: voterSummary });
+}
+
+/** Describes a request that `quorum: Warn` would allow if the data outlived the pods. */
+function describeProtectedData(shrink: Shrink, effect: string): DenialParts {
+  const { dataLoss, operation, to, guards } = shrink;
+  const loss = dataLoss && `The data of ${dataLoss.pod} would be lost with its pod: ${describeLocation(dataLoss)}.`;
+  const removal = operation === 'scale' && to > 0 ? [buildRemovalAdvice(shrink)] : [];
+  return {
+    why: [loss ?? '', `${describeShrink(shrink)} ${effect}.`],
+    next: [...removal, SNAPSHOT_ADVICE, buildDisposableDataAdvice(guards[0])],
+  };
 }
 
 function explainSpared(
@@ -204,15 +218,18 @@ function describeLocation({ data }: DataLoss): string {
 
 /** Returns advice on how to reduce the number of members safely, or to stop etcd. */
 function buildAdvice(shrink: Shrink): readonly Advice[] {
-  const { operation, to, firstOrdinals } = shrink;
+  const { operation, to } = shrink;
   const stopAdvice = buildSuspendAdvice(shrink, describeUncheckedShrink(shrink));
   if (operation === 'delete') return [['to keep the pods, add --cascade=orphan'], stopAdvice];
   if (operation === 'recreate')
     return [['to replace one pod at a time, set updateStrategy to RollingUpdate'], stopAdvice];
-  if (to === 0) return [stopAdvice];
+  return to === 0 ? [stopAdvice] : [buildRemovalAdvice(shrink), stopAdvice];
+}
+
+function buildRemovalAdvice({ firstOrdinals }: Shrink): Advice {
   const removalStep =
     firstOrdinals === undefined ? 'for fewer members, remove them' : 'remove one pod at a time, and remove its member';
-  return [[`${removalStep} from etcd first: see ${SHRINK_LINK}`], stopAdvice];
+  return [`${removalStep} from etcd first: see ${SHRINK_LINK}`];
 }
 
 /** Says what the request does once the EtcdGuard is suspended. */
@@ -223,11 +240,11 @@ function describeUncheckedShrink({ dataLoss, deletesClaims, protectedBy }: Shrin
 }
 
 /** Flux applies nothing of a commit whose dry run is refused, so `suspend` has to be in place before the shrink. */
-function buildSuspendAdvice({ guards: [guard], guardManagedBy }: Shrink, intent: string): Advice {
+function buildSuspendAdvice({ guards: [guard] }: Shrink, intent: string): Advice {
   const how =
-    guardManagedBy === undefined
+    guard.managedBy === undefined
       ? ''
-      : ` (${guardManagedBy} manages the EtcdGuard: set spec.suspend there, in an earlier commit)`;
+      : ` (${guard.managedBy} manages the EtcdGuard: set spec.suspend there, in an earlier commit)`;
   return [`if you mean to ${intent}, suspend its EtcdGuard, then retry${how}`, formatSuspendCommand(guard)];
 }
 

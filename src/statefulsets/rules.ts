@@ -8,6 +8,7 @@ import {
 } from '../decision/cluster-view.ts';
 import type { LastCopyRisk } from '../decision/last-copy.ts';
 import type { DeletionProtector } from '../decision/messages/deletion-protection.ts';
+import { protectsData } from '../decision/rule-context.ts';
 import type { ObservationForRules, ShrinkForRules } from './shrink.ts';
 
 /** An outcome that does not depend on etcd's state. */
@@ -39,6 +40,8 @@ export interface TooFewVoters {
   readonly requiredCount: number;
   /** The voters that stay, but don't count because their data is at risk. */
   readonly losingData: readonly MemberView[];
+  /** True if `quorum: Warn` would allow the request without deletion protection. */
+  readonly isDataProtected: boolean;
 }
 
 /** Returns null if the outcome depends on etcd's state. */
@@ -88,8 +91,15 @@ function evaluateVoters(
   const remainingCount = healthy.length + lagging.length;
   const requiredCount = Math.max(...removedVoters.map((member) => countVotersToKeep(view, member)));
   if (remainingCount >= requiredCount) return { kind: 'allow', reason: 'Spared', removedVoters };
-  const kind = acceptsTooFewVoters(shrink, removedCount) ? 'allow' : 'deny';
-  return { kind, reason: 'QuorumAtRisk', removedCount, remainingCount, requiredCount, losingData };
+  const isAccepted = acceptsTooFewVoters(shrink, removedCount);
+  const isDataProtected = isAccepted && losesProtectedData(shrink);
+  const kind = isAccepted && !isDataProtected ? 'allow' : 'deny';
+  return { kind, reason: 'QuorumAtRisk', removedCount, remainingCount, requiredCount, losingData, isDataProtected };
+}
+
+/** True if data is known to be lost with a pod, despite deletion protection. Whoever deletes the StatefulSet removes etcd. */
+function losesProtectedData({ operation, guards: [guard], dataLoss }: ShrinkForRules): boolean {
+  return operation !== 'delete' && dataLoss?.isCertain === true && protectsData(guard);
 }
 
 /** `quorum: Warn` accepts downtime but not data loss, so it does not apply if claims would be deleted. */

@@ -33,8 +33,6 @@ export interface Shrink extends ShrinkForRules {
   readonly areClaimsUnread?: true;
   readonly dataLoss?: DataLoss | undefined;
   readonly guards: readonly [Guard, ...Guard[]];
-  /** The tool that applies the EtcdGuard, and would revert a patch; absent if none is known. */
-  readonly guardManagedBy?: string | undefined;
   /** The step for voters that don't count although they may be healthy. */
   readonly voterAdvice?: Advice | null;
   /** In audit mode, no message may say that something is kept or denied. */

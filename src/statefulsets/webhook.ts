@@ -35,7 +35,6 @@ import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import { wrapApiError } from '../kubernetes/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../kubernetes/guards/protection.ts';
 import { findSelectingGuards } from '../kubernetes/guards/selecting-guards.ts';
-import { findManagingTool } from '../objects/managing-tool.ts';
 import { hasNothingEverRun } from '../pods/never-started.ts';
 import { isFinished } from '../pods/pod.ts';
 import type { AddOnContext } from '../serve/add-on.ts';
@@ -69,7 +68,6 @@ interface GuardedStatefulSet {
   readonly deletesClaims: boolean;
   readonly areClaimsUnread?: true;
   readonly protectedBy?: DeletionProtector | undefined;
-  readonly guardManagedBy?: string | undefined;
   readonly dataLoss?: DataLoss;
 }
 
@@ -168,7 +166,6 @@ async function readStatefulSet(
     clusters: [cluster],
     ...claims,
     protectedBy: claims.deletesClaims ? findProtector(guardObjects, request, facts) : undefined,
-    guardManagedBy: findManagingTool(first.object.metadata) ?? undefined,
     ...(await readRemovedPods(snapshot, request, facts, remainingMs)),
   };
 }

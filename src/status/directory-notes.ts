@@ -15,7 +15,7 @@ import type { PodSnapshot } from '../pods/pod.ts';
 import type { Mount } from '../pods/volumes.ts';
 import { compareNames } from '../text/compare-names.ts';
 import { toSingleLine } from '../text/sanitize.ts';
-import { describeEphemeralData } from './placement.ts';
+import { describeEphemeralData, keepsNeededData } from './placement.ts';
 
 /** Returns notes on data directories that would block the recovery from a crash or a lost node. */
 export async function readDirectoryNotes(snapshot: ClusterSnapshot | null): Promise<readonly string[]> {
@@ -29,14 +29,14 @@ export async function readDirectoryNotes(snapshot: ClusterSnapshot | null): Prom
   const all = await Promise.all(pods.map((pod) => readRecoveryData(pod, snapshot, reads)));
   // No change of the directory would cure a failed read.
   const complete = all.filter(({ isIncomplete }) => !isIncomplete);
-  const notes = [describeMissedVolume(complete, snapshot.livePods.length), describeUnknownDirectory(complete)];
+  const notes = [describeMissedVolume(complete, snapshot), describeUnknownDirectory(complete)];
   return notes.filter((note) => note !== null);
 }
 
 /** Describes the pods whose ConfigMaps put the data on a volume that is deleted with the pod, or on none. */
-function describeMissedVolume(all: readonly RecoveryData[], memberCount: number): string | null {
+function describeMissedVolume(all: readonly RecoveryData[], { guard, livePods }: ClusterSnapshot): string | null {
   const pods = all.filter(({ pod, port }) => isDataCertainlyEphemeral(pod, port));
-  const sentence = describeEphemeralData({ pods }, memberCount);
+  const sentence = describeEphemeralData({ pods, isDataKept: keepsNeededData(guard.spec) }, livePods.length);
   return sentence === null ? null : `According to a ConfigMap, ${sentence}.`;
 }
 

@@ -20,7 +20,7 @@ import { buildInForceCondition } from './in-force.ts';
 import { getStoredMetricsCondition } from './metrics-condition.ts';
 import { NO_LEFTOVERS } from './leftovers/leftovers.ts';
 import type { GuardSnapshot } from './observation.ts';
-import type { Placement } from './placement.ts';
+import { keepsNeededData, type Placement } from './placement.ts';
 import { readDirectoryNotes } from './directory-notes.ts';
 import type { RoundResult } from './cluster-status.ts';
 import { buildAcceptedCondition, type GuardWithContext } from './accepted-condition.ts';
@@ -88,7 +88,7 @@ function getPlacement({ snapshot, nodes = [] }: GuardWithContext): Placement | u
   const pods = snapshot.livePods
     .toSorted((a, b) => compareNames(a.name, b.name))
     .map((pod) => ({ pod, port: getMemberPort(snapshot.guard.spec, pod) }));
-  return { pods, nodes };
+  return { pods, nodes, isDataKept: keepsNeededData(snapshot.guard.spec) };
 }
 
 /** Returns the conditions that only the Lease holder determines, from the stored status. */

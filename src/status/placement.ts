@@ -4,6 +4,8 @@
  */
 import { ExpiringCache } from '../concurrency/expiring-cache.ts';
 import { MIN_FAULT_TOLERANT_SIZE, getQuorumSize } from '../decision/cluster-view.ts';
+import { protectsData } from '../decision/rule-context.ts';
+import type { Guard } from '../decision/situation.ts';
 import { formatNames } from '../decision/messages/format.ts';
 import {
   API_TIMEOUT_MS,
@@ -34,6 +36,8 @@ export interface Placement {
   readonly pods: readonly MemberPod[];
   /** The result of `NodeCache.read` for these pods. */
   readonly nodes: readonly NodeSummary[];
+  /** The result of `keepsNeededData` for their EtcdGuard. */
+  readonly isDataKept: boolean;
 }
 
 interface NodeSummary {
@@ -44,14 +48,27 @@ interface NodeSummary {
   readonly taints: readonly string[];
 }
 
+/** True if the EtcdGuard denies the deletion of a pod that the quorum needs, and whose data would be lost. */
+export function keepsNeededData(guard: Pick<Guard, 'policy' | 'podsFrom'>): boolean {
+  return guard.policy.quorum === 'Enforce' || protectsData(guard);
+}
+
 /** Returns the sentence about members whose data goes with their pods, or null if none is known. */
-export function describeEphemeralData({ pods }: Pick<Placement, 'pods'>, voters: number): string | null {
+export function describeEphemeralData({ pods, isDataKept }: Omit<Placement, 'nodes'>, voters: number): string | null {
   const ephemeral = pods.filter(({ pod, port }) => isDataCertainlyEphemeral(pod, port));
   const names = ephemeral.map(({ pod }) => pod.name);
   if (names.length === 0) return voters === 1 && pods[0] ? describeDataLeftBehind(pods[0]) : null;
-  const consequence =
-    voters === 1 ? "a drain of its node deletes all of etcd's data" : 'each drain or deletion empties a member';
+  const consequence = describeDrain({ pods, isDataKept }, voters);
   return `the data of ${formatNames(names)} is on no volume that outlives its pod, so ${consequence}: ${adviseOnEphemeralData(ephemeral)}`;
+}
+
+function describeDrain({ pods, isDataKept }: Omit<Placement, 'nodes'>, voters: number): string {
+  if (voters >= MIN_FAULT_TOLERANT_SIZE) return 'each drain or deletion empties a member';
+  if (!isDataKept)
+    return voters === 1 ? "a drain of its node deletes all of etcd's data" : 'a drain stops etcd permanently';
+  return pods.some(({ pod }) => pod.owner?.kind === 'ReplicaSet')
+    ? 'drains will wait while etcd-guard enforces, and a rolling update starts an empty etcd'
+    : 'drains and rollouts will wait while etcd-guard enforces';
 }
 
 function adviseOnEphemeralData(pods: readonly MemberPod[]): string {

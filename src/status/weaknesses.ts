@@ -41,7 +41,7 @@ interface Weakness {
 export function findWeaknesses(
   view: ClusterView,
   pods: readonly Pick<PodFacts, 'name' | 'isClaimUnread' | 'setup'>[],
-  placement: Placement = { pods: [], nodes: [] },
+  placement: Placement = { pods: [], nodes: [], isDataKept: false },
 ): readonly Weakness[] {
   if (view.memberListState !== 'agreed') return [];
   const learners = view.members.filter(({ learner, health }) => learner && health !== 'Healthy');
@@ -49,8 +49,10 @@ export function findWeaknesses(
   const ofPlacement = checkPlacement(view, placement);
   return [
     ...checkDataAtRisk(view, pods),
-    // To lose the only copy of the data is worse than to stop.
-    ...(view.voters === 1 ? [...ofPlacement, ...ofMembers] : [...ofMembers, ...ofPlacement]),
+    // To lose data that no other member can replace is worse than to stop.
+    ...(view.voters === 1 || view.expectedVoters < MIN_FAULT_TOLERANT_SIZE
+      ? [...ofPlacement, ...ofMembers]
+      : [...ofMembers, ...ofPlacement]),
   ];
 }
 

@@ -6,6 +6,7 @@ import { REASONS, type Situation } from '../../src/decision/situation.ts';
 import type { Decision } from '../../src/decision/verdict.ts';
 import { decideNaively, type Core } from './naive.ts';
 import {
+  dataInPodScenes,
   deletedOwnerScenes,
   founderScenes,
   lostNodeScenes,
@@ -97,6 +98,21 @@ test('both implementations agree on a sole voter that hangs', () => {
     { numRuns: countCases(3_000) },
   );
   expect(allowed).toBeGreaterThan(10);
+}, 600_000);
+
+test('both implementations agree on data that is lost with its pod under quorum: Warn', () => {
+  const seen = new Set<string>();
+  fc.assert(
+    fc.property(dataInPodScenes, (scene) => {
+      for (const situation of listStages(scene)) {
+        const real = toComparable(toCore(decide(situation)));
+        if ('reason' in real) seen.add(`${real.kind} ${real.reason}`);
+        expect(real).toEqual(toComparable(decideNaively(situation)));
+      }
+    }),
+    { numRuns: countCases(3_000) },
+  );
+  expect([...seen]).toEqual(expect.arrayContaining(['allow QuorumAtRisk', 'deny QuorumAtRisk', 'allow Suspended']));
 }, 600_000);
 
 test('both implementations agree on pods that have founded their own clusters', () => {

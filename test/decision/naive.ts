@@ -80,10 +80,22 @@ function decideWithoutAnswers(s: Situation, guard: Guard): Core {
   return judgeNonMember(s, guard, null) ?? judgeUnverifiable(s, guard, null, null);
 }
 
-function isShutDown({ target, request, guards }: Situation): boolean {
-  if (target.scaledToZero && target.data.kind === 'lost') {
-    return !target.data.viaClaimDeletion && !guards.some(({ policy }) => policy.quorum === 'Enforce');
-  }
+/** Clause "Data in the pod": what `quorum: Warn` covers. */
+function isOnlyWarned(s: Situation, { policy, podsFrom }: Guard): boolean {
+  if (policy.quorum === 'Enforce' || isVolumeLost(s)) return false;
+  const { user, preconditionUid } = s.request;
+  return [
+    s.target.data.kind !== 'lost',
+    policy.deletionProtection === false,
+    podsFrom === 'addresses',
+    user.name === 'system:serviceaccount:kube-system:generic-garbage-collector',
+    user.name === 'system:kube-controller-manager' && preconditionUid !== null,
+  ].includes(true);
+}
+
+function isShutDown(s: Situation): boolean {
+  const { target, request, guards } = s;
+  if (target.scaledToZero && target.data.kind === 'lost') return guards.every((guard) => isOnlyWarned(s, guard));
   if (!target.recreated) return target.shutDown === true;
   return !request.restart && !['lost', 'unknown'].includes(target.data.kind);
 }
@@ -588,7 +600,7 @@ function decideAsMember(o: ObservedSituation, id: Reading, alone: boolean): Core
 
 function isAloneAndWarned(o: ObservedSituation, id: MemberId): boolean {
   const isAlone = o.leader === id && listVoters(o.list ?? []).length === 1;
-  return isAlone && o.guard.policy.quorum === 'Warn' && !isVolumeLost(o.s);
+  return isAlone && isOnlyWarned(o.s, o.guard);
 }
 
 /** A member that names itself leader, refuted only by a full quorum's proof for another. */
@@ -732,8 +744,7 @@ function askLaggards(o: ObservedSituation, after: After): Core | null {
 /** The refusals of row `quorum-at-risk`. */
 function mustRefuse(o: ObservedSituation, after: After): boolean {
   const short = after.members.length < after.quorum;
-  const refuses = o.guard.policy.quorum === 'Enforce' || isVolumeLost(o.s);
-  return (short && refuses) || isOwnEntryUnused(o.s);
+  return (short && !isOnlyWarned(o.s, o.guard)) || isOwnEntryUnused(o.s);
 }
 
 /** Clause "Unused reservations": stale, and no other pod has been Ready for a shorter time than it has stood. */

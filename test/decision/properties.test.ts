@@ -6,7 +6,8 @@ import { parseMemberId } from '../../src/decision/member-id.ts';
 import { formatOperatorWarning } from '../../src/decision/operator.ts';
 import { isAllowedAsOperator } from '../../src/decision/operator.ts';
 import type { Answer, ListedMember, ProofAnswer, Situation, StatusAnswer } from '../../src/decision/situation.ts';
-import type { Allow, Decision, Verdict } from '../../src/decision/verdict.ts';
+import type { Allow, Verdict } from '../../src/decision/verdict.ts';
+import { conclude } from './conclude.ts';
 import { metricsScenes, scenes, type Scene } from './random-situation.ts';
 import { countCases } from '../fuzz/random.ts';
 
@@ -14,36 +15,6 @@ const RUNS = countCases(3_000);
 
 function assertAlways(holds: (scene: Scene) => void): void {
   fc.assert(fc.property(scenes, holds), { numRuns: RUNS });
-}
-
-/** Answers whatever `decide` asks for from the scene, until there is a verdict. */
-function conclude({ situation, answers, proof }: Scene): {
-  readonly verdict: Verdict;
-  readonly at: Situation;
-  readonly steps: readonly Decision['kind'][];
-} {
-  let at = situation;
-  const steps: Decision['kind'][] = [];
-  for (;;) {
-    const decision = decide(at);
-    steps.push(decision.kind);
-    if (steps.length > 4) throw new Error(`no verdict after ${steps.join(', ')}`);
-    switch (decision.kind) {
-      case 'allow':
-      case 'deny':
-        return { verdict: decision, at, steps };
-      case 'ask':
-        at = Object.assign({}, at, { answers });
-        break;
-      case 'prove': {
-        const asked = [...proof].filter(([pod]) => decision.pods.includes(pod));
-        at = Object.assign({}, at, { proof: new Map(asked) });
-        break;
-      }
-      case 'handOff':
-        at = Object.assign({}, at, { handOff: { kind: 'failed', cause: 'not in this test' } });
-    }
-  }
 }
 
 function getVerdict(scene: Scene): Verdict {

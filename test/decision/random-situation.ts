@@ -147,6 +147,7 @@ const policySketch = fc.record({
   quorum: weighted([3, 'Enforce' as const], [1, 'Warn' as const]),
   unknown: weighted([3, 'Deny' as const], [1, 'Allow' as const], [1, 'AllowUntilSeen' as const]),
   shutdown: weighted([4, undefined], [1, 'Deny' as const], [1, 'Allow' as const]),
+  deletionProtection: fc.constantFrom(undefined, true, false),
   maxRaftLag: fc.constant(1000),
 });
 
@@ -215,6 +216,23 @@ export const scenes = sceneSketches(weighted([1, 1], [2, 2], [8, 3], [2, 4], [4,
 
 /** Clusters of one voter, or of two that may have one pod. Few of `scenes` are that small. */
 export const smallScenes = sceneSketches(weighted([3, 1], [1, 2])).map(buildScene);
+
+/** Small clusters on emptyDirs under `quorum: Warn`. Some requests name the pod's uid, and some guards are from files. */
+export const dataInPodScenes = fc
+  .tuple(sceneSketches(weighted([3, 1], [2, 2], [1, 3])), fc.boolean(), oneIn(5))
+  .map(([sketch, namesUid, isFromFile]): Scene => {
+    const { situation, ...scene } = buildScene({
+      ...sketch,
+      request: { ...sketch.request, preconditionUid: namesUid ? 'uid' : null },
+      policy: { ...sketch.policy, quorum: 'Warn' },
+      facts: { ...sketch.facts, data: { kind: 'lost', where: 'on an emptyDir' } },
+    });
+    const guards = situation.guards.map((guard) => ({
+      ...guard,
+      ...(isFromFile && { podsFrom: 'addresses' as const }),
+    }));
+    return { ...scene, situation: { ...situation, guards } };
+  });
 
 /** All PVCs have a deleted owner, and deletion protection keeps most. The target is often silent on a lost node. */
 export const deletedOwnerScenes = fc

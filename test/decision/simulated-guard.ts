@@ -89,6 +89,8 @@ export interface Surroundings {
   readonly neverSawQuorum?: true;
   /** Guards have `quorum: Warn`, and know whether their cluster has one voter. */
   readonly acceptsDowntime?: true;
+  /** Guards have `deletionProtection: false`. */
+  readonly unprotected?: true;
   /** `policy.shutdown`, of a StatefulSet that is scaled to 0 now and then, and up again. */
   readonly shutdown?: 'Deny' | 'Allow';
   /** Some requests come from etcd's own operator. */
@@ -361,13 +363,13 @@ export class SimulatedGuard {
   }
 
   #guard(quorumSeen: boolean): Guard {
-    const { shutdown, metrics } = this.#shared.surroundings;
+    const { shutdown, metrics, unprotected } = this.#shared.surroundings;
     const guard = { namespace: 'default', name: 'etcd', policy: { ...POLICY, shutdown } };
     // Auto-protect writes this policy, which must not allow anything while the metrics are in use.
     if (metrics) return { ...guard, policy: { ...guard.policy, unknown: 'AllowUntilSeen' }, access: 'metrics' };
     if (this.#shared.surroundings.acceptsDowntime) {
       const isOfOne = this.#shared.cluster.members.length === 1;
-      const policy = { ...POLICY, quorum: 'Warn' } as const;
+      const policy = { ...guard.policy, quorum: 'Warn', deletionProtection: unprotected !== true } as const;
       return { ...guard, policy, ...(isOfOne && { hadOneVoter: true }) };
     }
     if (this.#shared.surroundings.neverSawQuorum !== true) return guard;

@@ -81,6 +81,16 @@ test('a scale-down to 0 that no review has stopped leaves a quorum of members on
   expect(findViolation({ ...FULL_DESIGN, data: false }, 50, surroundings)?.how).toContain('its data');
 }, 600_000);
 
+test.each(['Deny', 'Allow'] as const)(
+  'with quorum: Warn and shutdown: %s, deletion protection keeps the data of a quorum on emptyDirs',
+  (shutdown) => {
+    const surroundings = { ...DEFAULT_SURROUNDINGS, shutdown, acceptsDowntime: true, onEmptyDirs: true } as const;
+    expect(findViolation(FULL_DESIGN, RUNS / 5, surroundings)).toBeNull();
+    expect(findViolation(FULL_DESIGN, 50, { ...surroundings, unprotected: true })?.how).toContain('its data');
+  },
+  600_000,
+);
+
 test.each([
   ['a sole voter that keeps its data', {}, true],
   ['no member on an emptyDir', { onEmptyDirs: true }, false],

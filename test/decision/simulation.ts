@@ -270,7 +270,16 @@ class Simulation {
     if (reason === 'NotAMember' && this.#shared.surroundings.secondCluster) return;
     this.#pending = [...this.#pending, { permit, untilMs: ask.startedMs + this.#shared.surroundings.requestMs }];
     // With quorum: Warn a repeated request keeps the reason of its reservation, quorum or not.
-    if (!this.#shared.surroundings.acceptsDowntime) this.#checkPermit(permit, hasStopped);
+    if (this.#shared.surroundings.acceptsDowntime) this.#checkDataUnderWarn(permit, hasStopped);
+    else this.#checkPermit(permit, hasStopped);
+  }
+
+  /** For members on emptyDirs, `quorum: Warn` allows no more than `Enforce` does. */
+  #checkDataUnderWarn(permit: Permit, hasStopped: boolean): void {
+    if (this.#shared.surroundings.onEmptyDirs !== true) return;
+    if (permit.reason === 'QuorumAtRisk')
+      this.#fail(`${permit.ask.pod} may go with its data, though the quorum needs it`);
+    this.#checkPermit(permit, hasStopped);
   }
 
   #checkPermit(permit: Permit, hasStopped: boolean): void {

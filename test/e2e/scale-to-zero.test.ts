@@ -47,21 +47,21 @@ async function paste(commands: string): Promise<CommandResult> {
   return shell.run(`helm() { '${await findHelmBinary()}' "$@"; }\n${commands}`, '');
 }
 
-/** Installs an etcd cluster whose pods have an emptyDir at /data, and these arguments. */
-async function install(args: readonly string[]): Promise<void> {
+/** Installs an etcd cluster whose pods have an emptyDir or a PVC at /data, and these arguments. */
+async function install(args: readonly string[], { hasClaims = false } = {}): Promise<void> {
   const { port } = db.etcd.member('db-0');
   const ports = [{ name: 'client', containerPort: port }];
   const volumeMounts = [{ name: 'data', mountPath: '/data' }];
   const spec = {
     containers: [{ name: 'etcd', image: 'etcd:test', args, ports, volumeMounts }],
-    volumes: [{ name: 'data', emptyDir: {} }],
+    volumes: hasClaims ? [] : [{ name: 'data', emptyDir: {} }],
   };
   await mkdir(join(chart.path, 'templates'), { recursive: true });
   for (const [file, content] of Object.entries({
     'Chart.yaml': { apiVersion: 'v2', name: 'db', version: '1.0.0' },
     'templates/service.yaml': headlessService('db'),
     'templates/statefulset.yaml': statefulSet(
-      { name: 'db', podManagementPolicy: 'Parallel' },
+      { name: 'db', podManagementPolicy: 'Parallel', claims: hasClaims },
       { replicas: 3, port, spec },
     ),
   })) {
@@ -103,8 +103,18 @@ test('its StatefulSet can still be deleted, so helm uninstall works', async () =
   await expect.poll(listPodUids, POLL).toEqual([]);
 });
 
-test('an etcd cluster whose data is in an unknown place is scaled to 0', async () => {
+test('an etcd cluster with an unreadable config file is not scaled to 0 if no volume outlives its pods', async () => {
   await install(['--config-file=/etc/etcd.yaml']);
+  expect(await paste(SCALE_TO_ZERO)).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining('All of its data would be lost: it is on no volume that outlives the pod.'),
+  });
+  expect(await paste('helm uninstall db')).toMatchObject({ exitCode: 0 });
+  await expect.poll(listPodUids, POLL).toEqual([]);
+});
+
+test('an etcd cluster with an unreadable config file and a PVC is scaled to 0', async () => {
+  await install(['--config-file=/etc/etcd.yaml'], { hasClaims: true });
   expect(await paste(SCALE_TO_ZERO)).toMatchObject({
     exitCode: 0,
     stderr: expect.stringContaining('is allowed (policy.shutdown: Allow): etcd stops.'),

@@ -423,8 +423,20 @@ const restart: Step = ({ etcd }) => etcd.start('etcd-0');
 
 async function getWarning(traits: Partial<Installation>): Promise<string> {
   const it = { ...PLAIN, size: 1, accident: 'sidecarsCrash', ...traits } as const;
-  return (await deleteTarget(it, warn, restart)).warnings.join();
+  const disposable = guard({ spec: { policy: { deletionProtection: false } } });
+  return (await deleteTarget(it, warn, disposable, restart)).warnings.join();
 }
+
+test.each<[string, Partial<Installation>]>([
+  ['deny', { source: 'flags', data: 'emptyDir' }],
+  ['deny', { source: 'secret', data: 'emptyDir' }],
+  ['allow', { source: 'flags' }],
+  ['allow', { source: 'secret', tmp: true }],
+  ['allow', { source: 'launcher', tmp: true }],
+])('with quorum: Warn, the verdict for the only member is %s with %j', async (kind, traits) => {
+  const it = { ...PLAIN, size: 1, accident: 'sidecarsCrash', ...traits } as const;
+  expect(await deleteTarget(it, warn, restart)).toMatchObject({ kind });
+});
 
 test('the only member is said to lose its data only if that is certain', async () => {
   for (const source of ['envFrom', 'secret', 'scriptFile', 'launcher'] as const)

@@ -685,10 +685,26 @@ describe('an etcd on emptyDirs', () => {
     expect(await answerTo(request)).toContain(LOST);
   });
 
-  test.each([{ quorum: 'Warn' }, { exempt: ['jane'] }])('is scaled to 0 with a warning under %j', async (policy) => {
-    api.put(buildPolicy({ shutdown: 'Allow', ...policy }));
-    expect(await answerTo(scaleRequest(0))).toEqual(['allowed', expect.stringMatching(/^Scaling /), LOST]);
+  test.each([0, 1])('is not scaled to %i under quorum: Warn, and the denial begins with the loss', async (replicas) => {
+    api.put(buildPolicy({ shutdown: 'Allow', quorum: 'Warn' }));
+    expect(await answerTo(scaleRequest(replicas))).toEqual(['QuorumAtRisk']);
+    expect(denial).toMatch(/^The data of etcd-\d would be lost with its pod: it is on an emptyDir\.\n/);
+    expect(denial).toMatch(/save a snapshot.*"deletionProtection":false/is);
+    expect(denial?.includes('remove them from etcd first')).toBe(replicas > 0);
   });
+
+  test.each(['Deny', 'Allow'])('is deleted with a warning under quorum: Warn and shutdown: %s', async (shutdown) => {
+    api.put(buildPolicy({ shutdown, quorum: 'Warn' }));
+    expect(await answerTo(deleteRequest())).toEqual(['allowed', expect.stringMatching(/^Deleting /), LOST]);
+  });
+
+  test.each([{ quorum: 'Warn', deletionProtection: false }, { exempt: ['jane'] }])(
+    'is scaled to 0 with a warning under %j',
+    async (policy) => {
+      api.put(buildPolicy({ shutdown: 'Allow', ...policy }));
+      expect(await answerTo(scaleRequest(0))).toEqual(['allowed', expect.stringMatching(/^Scaling /), LOST]);
+    },
+  );
 
   test('is not scaled to 0 while all members crash, unless it has never had a quorum', async () => {
     const spec = { policy: { shutdown: 'Allow' } };
@@ -713,7 +729,7 @@ describe('an etcd on emptyDirs', () => {
   });
 
   test('gets no warning of data loss while one pod stays', async () => {
-    api.put(buildPolicy({ quorum: 'Warn' }));
+    api.put(buildPolicy({ quorum: 'Warn', deletionProtection: false }));
     expect(await answerTo(scaleRequest(1))).toEqual(['allowed', expect.stringMatching(/^Scaling /)]);
   });
 });

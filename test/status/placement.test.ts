@@ -154,14 +154,16 @@ describe('data that is lost with its pod', () => {
     expect(await install({ container })).toMatchObject({ reason: null });
   });
 
-  test('comes before TooFewVoters with one member, and after it with two', async () => {
-    expect(await install({ on: 'a', container: SCRATCH })).toMatchObject({
+  test.each([
+    ['a', { quorum: 'Warn' }, 'drains and rollouts will wait'],
+    ['ab', { quorum: 'Warn' }, 'drains and rollouts will wait'],
+    ['a', { quorum: 'Enforce', deletionProtection: false }, 'drains and rollouts will wait'],
+    ['a', { quorum: 'Warn', deletionProtection: false }, "a drain of its node deletes all of etcd's data"],
+    ['ab', { quorum: 'Warn', deletionProtection: false }, 'a drain stops etcd permanently'],
+  ])('comes before TooFewVoters on the nodes "%s", and says under %j that %s', async (on, policy, consequence) => {
+    expect(await install({ on, container: SCRATCH, guard: { spec: { policy } } })).toMatchObject({
       reason: 'DataNotPersistent',
-      message: expect.stringMatching(/a drain of its node deletes all of etcd's data.*; etcd stops/),
-    });
-    expect(await install({ on: 'ab', container: SCRATCH })).toMatchObject({
-      reason: 'TooFewVoters',
-      message: expect.stringContaining('; the data of etcd-0, etcd-1 is on no volume'),
+      message: expect.stringMatching(new RegExp(`, so ${consequence}.*; etcd stops`)),
     });
   });
 });

@@ -451,7 +451,8 @@ spec:
                       description: >-
                         What happens when a deletion would leave too few healthy voters for a quorum.
                         Enforce denies the deletion. Warn allows it with a warning, even for the only
-                        member, and the cluster then stops serving.
+                        member, and the cluster then stops serving. While deletionProtection is on, Warn
+                        does not cover a pod whose data is known to be lost with it.
                       enum: [Enforce, Warn]
                       default: Enforce
                     unknown:

@@ -277,11 +277,11 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     `Either ${describeChartUpgrade('injection.enabled=true')} or add the component deploy/webhook/components/injection to your kustomization. Then restart the pods: \`kubectl rollout restart statefulset NAME -n NS\`.`,
   ],
   DataNotPersistent: [
-    'deletions are checked as usual',
-    "The pods that the message names keep etcd's data on an emptyDir, on an ephemeral volume or in the container, so the data is deleted with the pod. A member whose pod is drained or deleted comes back empty. In a one-member cluster, all data is then lost, and policy.quorum Warn allows that deletion. A cluster's only member is also reported if its data is on a hostPath, unless a nodeSelector or a node affinity ties the pod to its node: the data stays behind when the pod moves.",
+    'with one or two members, drains and rollouts wait',
+    "The pods that the message names keep etcd's data on an emptyDir, on an ephemeral volume or in the container, so the data is deleted with the pod. A member whose pod is drained or deleted comes back empty. A cluster of one or two members would not recover from that, so the deletion is denied, unless the EtcdGuard has both policy.quorum: Warn and policy.deletionProtection: false. A cluster's only member is also reported if its data is on a hostPath, unless a nodeSelector or a node affinity ties the pod to its node: the data stays behind when the pod moves.",
     'Save a snapshot first, and copy it out of the pod: any change of the template replaces the pods.',
-    'Point --data-dir, and any --wal-dir, at a mounted PersistentVolumeClaim. You have to recreate a StatefulSet to add volumeClaimTemplates.',
-    'Nothing, if this cluster holds only data that you can afford to lose.',
+    'Move the data to a PVC: docs/protect/deletion-protection.md#data-in-the-pods.',
+    'If the data is disposable, turn deletion protection off instead, so that drains and rollouts need not wait.',
   ],
   QuorumOnOneNode: [
     'deletions are checked as usual',

@@ -1,4 +1,5 @@
 import type { DenialReason } from '../../decision/denial-reasons.ts';
+import { DATA_IN_PODS_LINK } from '../../decision/messages/deletion-protection.ts';
 import { formatGuardCommand, SUSPEND_WARNING } from '../../decision/messages/guard-command.ts';
 import { MESH_LINK } from '../../decision/messages/proxy.ts';
 import { ADD_MEMBER_LINK, formatRepairLink } from '../../decision/messages/repair-page.ts';
@@ -27,6 +28,11 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       '… MEMBER did not serve a linearizable read',
       'MEMBER responds but does not apply writes, for example because its disk has stalled. The quorum needs the other members, so leadership is not transferred.',
       'Check the disk and the log of MEMBER. Its pod can be deleted while the other members are healthy.',
+    ],
+    [
+      'The data of POD would be lost with its pod',
+      'The quorum needs the leader, and its data is not on a PVC. So an eviction is denied too.',
+      'Take the steps for the same message under QuorumAtRisk.',
     ],
     [
       'POD claims to lead etcd cluster NAME',
@@ -115,6 +121,13 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       `Add members: ${ADD_MEMBER_LINK}. Not every Helm chart can add members: if you only raise the replicas, the new pods may form a second cluster.`,
       'Or accept that etcd stops until the pod is back: set spec.policy.quorum of the EtcdGuard to Warn.',
       'If the pod runs with --force-new-cluster, first remove that flag from the pod template, and restart the pod with break-glass. Otherwise its next start would remove the new members.',
+    ],
+    [
+      'The data of POD would be lost with its pod',
+      'The pod keeps its data on an emptyDir or in its container, and the quorum needs its member. While deletion protection is on, policy.quorum: Warn does not allow that deletion, so drains and rollouts wait.',
+      'If the message names another member that is down, bring that member back.',
+      `Otherwise save a snapshot, and move the data to a PVC: ${DATA_IN_PODS_LINK}.`,
+      "Only if etcd's data is disposable, turn deletion protection off, with the command in the message.",
     ],
     [
       '… only N of M expected voters are members',

@@ -95,7 +95,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
     'Nothing. Wait until its replacement is healthy before you delete the next pod.',
   ],
   QuorumAtRisk: [
-    'denied (with policy.quorum Warn: allowed with a warning)',
+    'denied (policy.quorum Warn may allow it, with a warning)',
     'Without this pod, too few healthy voters would remain for a quorum, and etcd would stop. The member of a deleted pod remains a voter, so the quorum does not get smaller.',
     describeOverride("etcd may stop until the pod is back, or permanently if the pod's data is deleted with it"),
   ],

@@ -129,10 +129,9 @@ function describeRiskToQuorum(context: MessageContext): string {
   const { view, situation } = context;
   if (view?.leader.kind !== 'confirmed' || !hasTooFewVoters(context)) return 'unchecked, etcd may stop';
   if (isBelowExpectedQuorum(context)) return 'etcd runs on with too few voters';
-  // Re-adding the member needs a quorum, which a two-voter cluster lacks once that member's data is
-  // lost.
-  const isPermanent = view.voters <= 2 && situation.target.data.kind === 'lost';
-  return isPermanent ? 'etcd stops permanently' : 'etcd stops until it is back';
+  if (view.voters > 2 || situation.target.data.kind !== 'lost') return 'etcd stops until it is back';
+  // Re-adding the member needs a quorum, which a two-voter cluster lacks once that member's data is lost.
+  return view.voters === 1 ? 'etcd starts empty' : 'etcd stops permanently';
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { Advice } from '../../text/denial.ts';
-import type { Evidence } from '../situation.ts';
+import type { Evidence, Guard } from '../situation.ts';
+import { formatRepairLink } from './repair-page.ts';
 
 /** The EtcdGuard whose `policy.deletionProtection` a message is about. */
 export interface DeletionProtector {
@@ -12,6 +13,8 @@ export interface DeletionProtector {
 /** The page with the steps that delete an etcd cluster's data on purpose. */
 export const REMOVAL_PAGE = 'docs/operate/remove-etcd.md';
 
+export const DATA_IN_PODS_LINK = 'docs/protect/deletion-protection.md#data-in-the-pods';
+
 export const UNPROTECTED_IN_AUDIT_MODE = 'Deletion protection has no effect in audit mode.';
 
 /**
@@ -19,17 +22,33 @@ export const UNPROTECTED_IN_AUDIT_MODE = 'Deletion protection has no effect in a
  * unless the step also `suspends` the EtcdGuard.
  */
 export function buildUnprotectAdvice(protector: DeletionProtector, { suspends = false } = {}): Advice {
-  const { managedBy } = protector;
   const step = suspends
     ? 'if you mean to stop etcd and delete all data, turn deletion protection off and suspend the EtcdGuard'
     : 'if you mean to delete the data, turn deletion protection off';
-  const how =
-    managedBy === null ? '' : ` (${managedBy} manages the EtcdGuard: make the change there, in an earlier commit)`;
+  const how = describeManagingTool(protector);
   const ifForbidden = `if the command is Forbidden, see ${REMOVAL_PAGE}#if-you-may-not-change-the-etcdguard`;
   return [
     `${step}${how}, and undo that afterwards if you keep this etcd (${ifForbidden})`,
     formatPatchCommand(protector, { ...(suspends && { suspend: true }), policy: { deletionProtection: false } }),
   ];
+}
+
+/** The first step for data that would be lost with its pod. */
+export const SNAPSHOT_ADVICE: Advice = [
+  `save a snapshot (${formatRepairLink('save-a-snapshot')}), and move the data to a PVC: see ${DATA_IN_PODS_LINK}`,
+];
+
+/** Returns the step after which `quorum: Warn` also covers a pod whose data is lost with it. */
+export function buildDisposableDataAdvice({ namespace, name, managedBy }: Guard): Advice {
+  const protector = { namespace, name, managedBy: managedBy ?? null };
+  return [
+    `only if this etcd's data is disposable, turn deletion protection off${describeManagingTool(protector)}. Each drain or rollout may then delete the data`,
+    formatPatchCommand(protector, { policy: { deletionProtection: false } }),
+  ];
+}
+
+function describeManagingTool({ managedBy }: DeletionProtector): string {
+  return managedBy === null ? '' : ` (${managedBy} manages the EtcdGuard: make the change there, in an earlier commit)`;
 }
 
 /** Returns the step that turns deletion protection on. */

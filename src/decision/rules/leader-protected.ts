@@ -31,6 +31,7 @@ import {
   type PodDenial,
 } from '../messages/advice.ts';
 import { findAlarmAdvice } from '../messages/by-metrics.ts';
+import { describeDataInPod } from '../messages/data-in-pod.ts';
 import { formatGuardCommand } from '../messages/guard-command.ts';
 import {
   describeRequest,
@@ -185,12 +186,7 @@ function describeConfirmedLeader(context: MessageContext): PodDenial {
   const handOffFailure = handOff.kind === 'failed' ? `Moving leadership failed (${handOff.cause}).` : '';
   const isAllowedAsFollower = acceptsDowntime(context) && context.remainingHealthyVoters.length > 0;
   if (hasTooFewVoters(context) && !isAllowedAsFollower) {
-    const { cause, ...advice } = describeVoterShortage(context);
-    const consequence = `Without it, etcd ${describeRemainingAndRequiredVoters(context)}. ${describeDataAtRisk(context)}`;
-    return {
-      ...advice,
-      why: [`${leaderClause} and ${describeRestriction(context)}: ${cause}.`, handOffFailure, consequence],
-    };
+    return describeDataInPod(context) ?? describeRequiredLeader(context, leaderClause, handOffFailure);
   }
   if (context.answer?.kind !== 'status') {
     // Only the leader itself can transfer leadership.
@@ -207,6 +203,15 @@ function describeConfirmedLeader(context: MessageContext): PodDenial {
     };
   }
   return describeAnsweringLeader(context, leaderClause, handOffFailure);
+}
+
+function describeRequiredLeader(context: MessageContext, leaderClause: string, handOffFailure: string): PodDenial {
+  const { cause, ...advice } = describeVoterShortage(context);
+  const consequence = `Without it, etcd ${describeRemainingAndRequiredVoters(context)}. ${describeDataAtRisk(context)}`;
+  return {
+    ...advice,
+    why: [`${leaderClause} and ${describeRestriction(context)}: ${cause}.`, handOffFailure, consequence],
+  };
 }
 
 function describeAnsweringLeader(context: MessageContext, leaderClause: string, handOffFailure: string): PodDenial {

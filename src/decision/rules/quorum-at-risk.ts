@@ -15,6 +15,7 @@ import {
   describeRemainingAndRequiredVoters,
   type PodDenial,
 } from '../messages/advice.ts';
+import { describeDataInPod } from '../messages/data-in-pod.ts';
 import {
   formatReservationAge,
   describeRequest,
@@ -79,7 +80,7 @@ export const messages: RuleMessages = {
       context,
       context.targetReservation !== null && !hasTooFewVoters(context)
         ? describeUnusedReservation(context, context.targetReservation)
-        : describeRequiredVoter(context),
+        : (describeDataInPod(context) ?? describeRequiredVoter(context)),
     ),
   allowedByPolicyMessage: (context) =>
     `${getTargetName(context)} is allowed by policy (quorum: Warn), although ${formatClusterName(context)} needs it: without it ${describeRemainingVoters(context)} (${formatClusterSummary(context)}).`,

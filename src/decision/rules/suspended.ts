@@ -17,7 +17,7 @@ export const statefulSetShutdown: Rule = {
   id: 'shut-down',
   reason: 'Suspended',
   description:
-    'its StatefulSet is deleted, is scaled to 0 and its data is not known to be lost (or `quorum: Warn` accepts that), or recreates it and its data outlives it; or it is collected after the operator’s object that owned its EtcdGuard; and each EtcdGuard that selects the pod has `shutdown: Allow`',
+    'its StatefulSet is deleted, is scaled to 0 and its data is not known to be lost (or `quorum: Warn` accepts that, without deletion protection), or recreates it and its data outlives it; or it is collected after the operator’s object that owned its EtcdGuard; and each EtcdGuard that selects the pod has `shutdown: Allow`',
   applies: ({ situation, situation: { guards, target, request } }) =>
     target.shutDown === true &&
     // A restart is no part of the update, and keeps data that the pod's recreation would lose.

@@ -49,5 +49,5 @@ function getIntendedSize(
 
 function describeSmallCluster(size: number): string {
   const [memberCount, pronoun] = size === 1 ? ['one member', 'it'] : ['two members', 'either'];
-  return `has ${memberCount}, and stops without ${pronoun}: deletions and drains are allowed with a warning (quorum: Warn); otherwise its nodes could never be drained. Run init again once it has three`;
+  return `has ${memberCount}, and stops without ${pronoun}: deletions and drains are allowed with a warning (quorum: Warn), unless they would lose its data; otherwise its nodes could never be drained. Run init again once it has three`;
 }

@@ -47,7 +47,7 @@ export async function proposeProtection(
   const obstacle = findObstacle(cluster, namespace);
   if (obstacle !== null) return skip(obstacle);
   if (existingGuard !== undefined && existingGuard !== cluster.name) {
-    const weaknesses = await describePlacement(cluster, cluster.members.length, nodeCache);
+    const weaknesses = await describePlacement(cluster, cluster.members.length, existing, nodeCache);
     return {
       objects: [],
       notes: [
@@ -73,7 +73,7 @@ export async function proposeProtection(
     ...policy.notes,
     ...describePolicyChanges(existing, policy.spec),
     ...describeUnprotectedClaims(cluster, existing),
-    ...(await describePlacement(cluster, policy.size, nodeCache)),
+    ...(await describePlacement(cluster, policy.size, existing, nodeCache)),
   ];
   const budgets = await readDisruptionBudgets(reader, namespace.name);
   const budget = budgets && buildBudget(cluster, policy.size, budgets);
@@ -83,16 +83,21 @@ export async function proposeProtection(
 
 /** Returns a note if the members have PVCs, and their EtcdGuard keeps its `deletionProtection: false`. */
 function describeUnprotectedClaims(cluster: DiscoveredCluster, existing: ExistingGuard | undefined): readonly string[] {
-  if (existing === undefined) return [];
+  if (existing === undefined || !staysUnprotected(cluster, existing)) return [];
   const { namespace, members } = cluster;
-  const { name, object, spec } = existing;
-  // The manifests replace only an EtcdGuard that has the cluster's name.
-  const policy = name === cluster.name ? getKeptPolicy(object) : spec.policy;
+  const { name } = existing;
   const claims = members.flatMap((member) => getClaimNames(member.pod, findClientUrl(member)?.port ?? CLIENT_PORT));
-  if (claims.length === 0 || policy['deletionProtection'] !== false) return [];
+  if (claims.length === 0) return [];
   return [
     `deletion protection is off for its PVCs. To turn it on: ${describeHowToProtect({ namespace, name, managedBy: null })}`,
   ];
+}
+
+/** True if the EtcdGuard still has `deletionProtection: false` once the manifests are applied. */
+function staysUnprotected(cluster: DiscoveredCluster, { name, object, spec }: ExistingGuard): boolean {
+  // The manifests replace only an EtcdGuard that has the cluster's name.
+  const policy = name === cluster.name ? getKeptPolicy(object) : spec.policy;
+  return policy['deletionProtection'] === false;
 }
 
 /** Returns a warning if etcd has more voters than pods. Without an answer from etcd, `size` stands for its voters. */
@@ -104,15 +109,18 @@ function warnOfVotersWithoutPod(result: ConnectionTestResult, size: number, podC
 
 /** Returns a note for each weakness that the EtcdGuard will report about the pods' volumes and nodes. */
 async function describePlacement(
-  { members }: DiscoveredCluster,
+  cluster: DiscoveredCluster,
   size: number,
+  existing: ExistingGuard | undefined,
   nodeCache: NodeCache,
 ): Promise<readonly string[]> {
+  const { members } = cluster;
+  const isDataKept = existing === undefined || !staysUnprotected(cluster, existing);
   const pods = members.map((member) => ({
     pod: { ...member.pod, object: member.object },
     port: findClientUrl(member)?.port ?? CLIENT_PORT,
   }));
-  const placement = { pods, nodes: await nodeCache.read(members.map(({ pod }) => pod)) };
+  const placement = { pods, isDataKept, nodes: await nodeCache.read(members.map(({ pod }) => pod)) };
   return [describeEphemeralData(placement, size), describeCrowdedNode(placement, size)].filter((note) => note !== null);
 }
 

@@ -3,6 +3,7 @@ import { GuardSourceError } from '../../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
 import { NO_CLUSTER_ID, type EtcdAccess, type Guard, type PodFacts, type Policy } from '../../decision/situation.ts';
 import type { AskByMetrics, ConnectionSettings, EtcdCluster } from '../../etcd/types.ts';
+import { findManagingTool } from '../../objects/managing-tool.ts';
 import { matchesLabels, formatSelector } from './label-selector.ts';
 import { isJobPod } from '../members/pod-facts.ts';
 import { policy } from './schema.ts';
@@ -258,6 +259,7 @@ export class ClusterReader {
     const remainingSilenceMs = allowsAfterSilence ? getRemainingSilenceMs(guard, readAtMs) : null;
     return {
       ...toDecisionGuard(guard, access),
+      ...getManagingTool(object),
       ...(lacksSecrets && { lacksSecrets }),
       ...(remainingSilenceMs !== null && { remainingSilenceMs }),
       ...(wasJustHealthy(guard.status, readAtMs) && { wasJustHealthy: true }),
@@ -365,6 +367,11 @@ function toDecisionGuard({ namespace, name, spec, status, hasSeenQuorum }: EtcdG
     ...(tls !== undefined && { usesTls: true }),
     ...getLogin(auth),
   };
+}
+
+function getManagingTool({ metadata }: KubernetesObject): Pick<Guard, 'managedBy'> {
+  const managedBy = findManagingTool(metadata);
+  return managedBy === null ? {} : { managedBy };
 }
 
 function getLogin(auth: GuardSpec['members']['auth']): Pick<Guard, 'login'> {

@@ -18,8 +18,9 @@ export async function readDataRetention(
   readConfigMap: ReadConfigMap,
 ): Promise<DataRetention> {
   const configuredPod = await applyConfigFile(pod, memberPort, readConfigMap);
-  if (configuredPod instanceof Error) return { kind: 'unknown', why: configuredPod.message };
-  return getVerifiedDataRetention(configuredPod, memberPort);
+  if (!(configuredPod instanceof Error)) return getVerifiedDataRetention(configuredPod, memberPort);
+  const byMounts = getVerifiedDataRetention(pod, memberPort);
+  return byMounts.kind === 'lost' ? byMounts : { kind: 'unknown', why: configuredPod.message };
 }
 
 /**

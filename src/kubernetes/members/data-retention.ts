@@ -16,6 +16,12 @@ const ON_NO_VOLUME: DataRetention = {
   inContainer: true,
 };
 
+const ON_NO_LASTING_VOLUME: DataRetention = {
+  kind: 'lost',
+  where: 'on no volume that outlives the pod',
+  mayBeInContainer: true,
+};
+
 const ON_HOST_PATH: DataRetention = { kind: 'retained', onHostPath: true };
 
 /** Returns what happens to a member's data when its pod is deleted. `memberPort` identifies the etcd container. */
@@ -31,17 +37,22 @@ export function getDataRetention(pod: PodSnapshot, memberPort: number | null): D
  * only refuses more.
  */
 export function isDataCertainlyEphemeral(pod: PodSnapshot, memberPort: number): boolean {
-  if (!listDataMounts(pod, memberPort).some(mayBePersistent)) return true;
+  if (!listDataMounts(pod, memberPort).some(mayKeepData)) return true;
   const isLocationKnown = getEtcdContainers(pod, memberPort).every(
     ({ etcd, mayHideOptions }) => etcd.dataDir !== null || !mayHideOptions,
   );
   return isLocationKnown && getDataRetention(pod, memberPort).kind === 'lost';
 }
 
-/** Like `getDataRetention`, but data that only seems to be lost, by etcd's default directory, is in an unknown place. */
+/**
+ * Like `getDataRetention`, but data that only seems to be lost, by etcd's default directory, is in an unknown place. And
+ * data in an unknown directory is lost if no mount could keep it.
+ */
 export function getVerifiedDataRetention(pod: PodSnapshot, memberPort: number): DataRetention {
   const retention = getDataRetention(pod, memberPort);
-  if (retention.kind !== 'lost' || isDataCertainlyEphemeral(pod, memberPort)) return retention;
+  if (retention.kind === 'retained') return retention;
+  if (isDataCertainlyEphemeral(pod, memberPort)) return retention.kind === 'lost' ? retention : ON_NO_LASTING_VOLUME;
+  if (retention.kind === 'unknown') return retention;
   const why = 'its location is unknown, as envFrom or a script may set it';
   return { kind: 'unknown', why, ...(retention.inContainer && { inContainer: true }) };
 }
@@ -178,6 +189,11 @@ function findDataMounts(
 /** True if the volume outlives its pod, or if that is unknown (`outlivesPod` is null). */
 function mayBePersistent({ volume }: Mount): boolean {
   return volume.outlivesPod !== false;
+}
+
+/** True if the mount may keep etcd's data. A PVC that is mounted read-only by mistake may have it from earlier. */
+function mayKeepData(mount: Mount): boolean {
+  return mayBePersistent(mount) && (!mount.readOnly || mount.volume.definition.persistentVolumeClaim !== undefined);
 }
 
 /** Returns the directories of etcd's snapshots and of its WAL, or null if they depend on unknown image defaults. */

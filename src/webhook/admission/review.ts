@@ -275,5 +275,7 @@ class PodReview implements PodReviewKind {
  */
 function getDataRetentionOnRestart(data: DataRetention): DataRetention {
   if (data.kind === 'retained' || data.inContainer === true) return data;
+  if (data.kind === 'lost' && data.mayBeInContainer === true)
+    return { kind: 'unknown', why: 'it may be in its container, on no volume' };
   return data.kind === 'unknown' && data.viaClaimDeletion !== true ? data : { kind: 'retained' };
 }

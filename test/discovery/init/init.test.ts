@@ -137,9 +137,9 @@ describe('etcd-guard init', () => {
     expect(await run(kubernetes)).toMatchObject({ exitCode: 0, out: PROTECTION });
   });
 
-  test('warns that a drain loses all data of a single member without a volume', async () => {
+  test('says that drains will wait for a single member without a volume', async () => {
     const { err } = await run(new FakeKubernetes(...buildPods(PLAIN_FLAGS, { names: ['etcd-0'] })));
-    expect(err).toContain("so a drain of its node deletes all of etcd's data");
+    expect(err).toContain('so drains and rollouts will wait');
     expect((await runWithStatefulSet({}, {})).err).not.toContain('on no volume');
   });
 

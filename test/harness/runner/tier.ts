@@ -56,6 +56,9 @@ const NIGHTLY_FILES = new Set(
     'e2e/data-only/mistakes',
     'e2e/data-only/operations',
     'e2e/data-only/settings',
+    // They take minutes, and the text cases and e2e/scale-to-zero cover the rule.
+    'e2e/data-in-deployments',
+    'e2e/data-in-pods',
     // It takes a minute, and the integration tests of the chart and the manifests cover the selector.
     'e2e/linux-nodes',
     // It takes minutes, and runs no etcd-guard.

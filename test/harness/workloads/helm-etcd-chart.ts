@@ -25,6 +25,8 @@ export interface ChartValues {
   /** With a low value, a new member starts from a snapshot, as it does in any cluster that has run for long. */
   readonly snapshotCount?: number;
   readonly whenScaled?: 'Retain' | 'Delete';
+  /** The data is on an emptyDir instead of a PVC. */
+  readonly onEmptyDirs?: boolean;
   readonly extraObjects?: readonly object[];
 }
 
@@ -48,7 +50,7 @@ export function listPodNames(name: string, replicas: number): readonly string[] 
 
 export function buildChartObjects(target: ChartTarget, values: ChartValues): readonly object[] {
   const { name, nodeName, barrier, secret } = target;
-  const { replicas, whenScaled = 'Retain', extraObjects = [] } = values;
+  const { replicas, whenScaled = 'Retain', onEmptyDirs = false, extraObjects = [] } = values;
   const metadata = { name };
   const labels = { 'app.kubernetes.io/name': 'etcd', 'app.kubernetes.io/instance': name };
   const podSpec = {
@@ -56,7 +58,10 @@ export function buildChartObjects(target: ChartTarget, values: ChartValues): rea
     // A leader that stops together with its followers would try for seven seconds to transfer its leadership.
     terminationGracePeriodSeconds: 2,
     containers: [buildContainer(target, values)],
-    volumes: hasTls(barrier) ? [{ name: 'pki', secret: { secretName: name } }] : [],
+    volumes: [
+      ...(hasTls(barrier) ? [{ name: 'pki', secret: { secretName: name } }] : []),
+      ...(onEmptyDirs ? [{ name: 'data', emptyDir: {} }] : []),
+    ],
   };
   const spec = {
     replicas,
@@ -65,7 +70,7 @@ export function buildChartObjects(target: ChartTarget, values: ChartValues): rea
     persistentVolumeClaimRetentionPolicy: { whenScaled },
     selector: { matchLabels: labels },
     template: { metadata: { labels }, spec: podSpec },
-    volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: CLAIM_SPEC }],
+    volumeClaimTemplates: onEmptyDirs ? [] : [{ metadata: { name: 'data' }, spec: CLAIM_SPEC }],
   };
   return [
     { apiVersion: 'v1', kind: 'Secret', metadata, stringData: secret },

@@ -330,7 +330,7 @@ export class HelmEtcd {
   async #run(pod: KubeObject): Promise<RunningPod> {
     const { name } = pod.metadata;
     const claim = `/api/v1/namespaces/${this.namespace}/persistentvolumeclaims/${getClaimName(name)}`;
-    await bindClaim(this.#api, await this.#api.admin.get(claim));
+    if (!this.#values.onEmptyDirs) await bindClaim(this.#api, await this.#api.admin.get(claim));
     const { getAddress } = this.#options;
     const running = await createCommandRunner(this.#api, { getAddress, claimsDirectory: this.#getPath('claims') })(pod);
     this.#processes.set(name, running.process);

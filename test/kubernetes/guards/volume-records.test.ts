@@ -133,5 +133,8 @@ describe('a pod that is down', () => {
     expect(await review(true)).toBe('deny QuorumLost');
     putDownPod(...ON_EMPTY_DIR);
     expect(await review(true)).toBe('allow KnownDown');
+    // The file may name a directory in the container.
+    putDownPod({ ...ON_EMPTY_DIR[0], args: ['--config-file=/etcd.yaml'] }, ON_EMPTY_DIR[1]);
+    expect(await review(true)).toBe('deny QuorumLost');
   });
 });

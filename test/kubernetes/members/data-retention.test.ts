@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { parsePodSnapshot } from '../../../src/pods/pod.ts';
-import { getDataRetention } from '../../../src/kubernetes/members/data-retention.ts';
+import { getDataRetention, getVerifiedDataRetention } from '../../../src/kubernetes/members/data-retention.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -23,13 +23,17 @@ function containerWithMounts(...mounts: readonly string[]): Json {
   return { volumeMounts };
 }
 
-function locateData(containers: readonly Json[], more: Json = {}) {
+function locateData(
+  containers: readonly Json[],
+  more: Json = {},
+  locate: typeof getVerifiedDataRetention = getDataRetention,
+) {
   const metadata = { name: 'etcd-0', namespace: 'shop', uid: 'u' };
   const named = containers.map((container, at) => ({ name: `c${at}`, ...container }));
   const spec = { nodeName: 'a', volumes: VOLUMES, containers: named, ...more };
   const pod = parsePodSnapshot({ metadata, spec });
   if (pod === null) throw new Error('no pod');
-  return getDataRetention(pod, 2379);
+  return locate(pod, 2379);
 }
 
 const STAYS = { kind: 'retained' };
@@ -328,5 +332,26 @@ describe('the default data directory', () => {
     const unnamed = { workingDir: '/data', command: ['sh', '-c', 'exec etcd --name=$(cat /name)'] };
     expect(locateData([{ ...unnamed, ...containerWithMounts('claim:/data', 'tls:/data/tls') }])).toEqual(STAYS);
     expect(locateData([{ ...unnamed, ...containerWithMounts('claim:/data/default.etcd') }]).kind).toBe('unknown');
+  });
+});
+
+const readOnly = (name: string) => ({ volumeMounts: [{ name, mountPath: '/mounted', readOnly: true }] });
+
+describe('data in a directory that the pod does not show', () => {
+  const CONFIG_FILE = { args: ['--config-file=/tls/etcd.yaml'] };
+
+  test.each<[string, string, Json]>([
+    ['lost', 'a config file and an emptyDir', { ...CONFIG_FILE, ...containerWithMounts('tls:/tls', 'scratch:/data') }],
+    ['lost', 'a config file and a read-only hostPath', { ...CONFIG_FILE, ...readOnly('host') }],
+    ['lost', 'an unknown image and a read-only hostPath', readOnly('host')],
+    ['unknown', 'a config file and a PVC', { ...CONFIG_FILE, ...containerWithMounts('claim:/data') }],
+    ['unknown', 'a config file and a read-only PVC', { ...CONFIG_FILE, ...readOnly('claim') }],
+    [
+      'unknown',
+      'a config file and a volume of an unknown type',
+      { ...CONFIG_FILE, ...containerWithMounts('new:/data') },
+    ],
+  ])('is %s with %s', (kind, _, container) => {
+    expect(locateData([container], {}, getVerifiedDataRetention)).toMatchObject({ kind });
   });
 });

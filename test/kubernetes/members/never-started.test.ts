@@ -60,6 +60,8 @@ function prepare(members: number, step: Step): GuardedStatefulSet {
   return guarded;
 }
 
+const UNREADABLE_CONFIG = ['--config-file=/etcd.yaml'];
+
 const ALLOWED: readonly (readonly [string, Step])[] = [
   ['waits for its image', all()],
   ...['ErrImagePull', 'ErrImageNeverPull', 'InvalidImageName', 'ContainerCreating', 'CreateContainerConfigError'].map(
@@ -74,6 +76,7 @@ const ALLOWED: readonly (readonly [string, Step])[] = [
   ['would keep its data in memory', volume({ emptyDir: { medium: 'Memory' } })],
   ['would keep its data in the container', etcdSpec({ args: ['--data-dir=/tmp/etcd'] })],
   ['hides its directory, and can write only to an emptyDir', etcdSpec({ args: [], command: ['/start.sh'] })],
+  ['has an unreadable config file, and can write only to an emptyDir', etcdSpec({ args: UNREADABLE_CONFIG })],
   ['has a PVC for something else', secondVolume({ persistentVolumeClaim: { claimName: 'backups' } }, ETCD.args)],
 ];
 
@@ -128,7 +131,7 @@ const DENIED: readonly (readonly [string, Step])[] = [
     secondVolume({ hostPath: { path: '/x' } }, ['--data-dir=/more', '--wal-dir=/data']),
   ],
   ['may have its data on an ephemeral volume', secondVolume({ ephemeral: {} }, [])],
-  ['has a config file that is not on a ConfigMap', etcdSpec({ args: ['--config-file=/etcd.yaml'] })],
+  ['has an unreadable config file and an ephemeral volume', secondVolume({ ephemeral: {} }, UNREADABLE_CONFIG)],
   ['is a stand-in', guard({ spec: { members: { runOn: 'Nodes' } } })],
 ];
 

@@ -7,6 +7,7 @@ import { DISRUPTIONS } from './disruptions.ts';
 import { INJECTION } from './injection.ts';
 import { LIFECYCLE } from './lifecycle.ts';
 import { MANUAL } from './manual.ts';
+import { ONLY_COPY } from './only-copy.ts';
 import { OTHER_SUITES } from './other-suites.ts';
 import { TLS } from './tls.ts';
 import { TUTORIAL } from './tutorial.ts';
@@ -21,6 +22,7 @@ export const SCENARIOS: readonly Scenario[] = [
   TLS,
   ...AUTO_PROTECT_SCENARIOS,
   DELETION_PROTECTION,
+  ONLY_COPY,
   ...MANUAL,
   TUTORIAL,
   ...OTHER_SUITES,
