@@ -8,7 +8,7 @@ const GENERIC_TLS_FLAGS = ['--endpoints=URL', '--cacert=FILE', '--cert=FILE', '-
  * Runs its arguments with the login from standard input. The API server's audit log records the arguments of
  * `kubectl exec`, but not its input. If the container set ETCDCTL_PASSWORD, etcdctl would take the login for a user name.
  */
-const WITH_LOGIN = `sh -c 'ETCDCTL_USER=$(cat) ETCDCTL_PASSWORD= "$@"' sh`;
+const WITH_LOGIN = `sh -c 'unset ETCDCTL_PASSWORD; ETCDCTL_USER=$(cat) "$@"' sh`;
 
 type GuardsAndPods = Pick<Evidence, 'guards' | 'pods'>;
 

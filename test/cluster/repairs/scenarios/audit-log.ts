@@ -127,7 +127,8 @@ export const auditShell: Scenario = {
 
     page.addOptions('etcdctl', readBlock('docs/repair/README.md:tls'));
     page.addEdit(logInByShell(site, LOGIN));
-    assert.match(await page.follow('docs/repair/alarms-and-credentials.md:hashes', { VIA }), /(etcd-\d\.etcd[^]*){3}/);
+    // A member rejects the login's token until it has applied the login.
+    assert.match(await page.repeat('docs/repair/alarms-and-credentials.md:hashes', { VIA }), /(etcd-\d\.etcd[^]*){3}/);
     await page.follow('docs/repair/alarms-and-credentials.md:password', prepareNewPassword(site));
     // The last --user counts.
     etcd.etcdctlFlags.push(`--user=root:${NEW_PASSWORD}`);
@@ -169,9 +170,8 @@ async function askWithoutPassword({ etcd, terminal }: Site): Promise<void> {
     return (await terminal.attempt(readInlineCode('docs/repair/README.md', 'kubectl exec VIA', words) + certificates))
       .output;
   };
-  const answer = /^https:\S+, [\da-f]+, |user name (is empty|not found)/m;
-  assert.match(await ask('etcd-1'), answer);
-  assert.doesNotMatch(await ask('etcd-3'), answer);
+  assert.match(await ask('etcd-1'), /^https:\S+, [\da-f]+, |etcdserver: /m);
+  assert.match(await ask('etcd-3'), /context deadline exceeded/);
 }
 
 export const auditForward: Scenario = {
