@@ -117,6 +117,12 @@ spec:
     # The status may be old. If the PVCs of a quorum are kept, one of them also has each write that was made since.
     - name: hasRemainingQuorum
       expression: 2 * size(variables.remainingVoters) > variables.guard.status.?voters.orValue(0)
+    # The leader has all data of a healthy learner, whose raft index is higher if it has answered after the next write.
+    - name: leaderOfLearner
+      expression: >-
+        variables.guard.status.?members.orValue([]).exists(one,
+        one.?id.orValue('') == variables.record.member && one.health == 'Healthy' && one.?role.orValue('') == 'Learner') ?
+        variables.healthyVoters.filter(one, one.?role.orValue('') == 'Leader').map(one, one.id) : []
     # Members that came back empty are healthy too. The raft indexes are compared as text, because uint() fails on some that
     # the CRD accepts, and the policy ignores an expression that fails.
     - name: isDataOnRemainingVoter
@@ -124,9 +130,10 @@ spec:
         variables.volumes.exists(uid, has(variables.volumes[uid].claim) && has(variables.volumes[uid].member) &&
         variables.volumes[uid].member in variables.remainingVoters &&
         variables.volumes[uid].clusterId == variables.record.clusterId &&
+        (variables.volumes[uid].member in variables.leaderOfLearner ||
         (size(variables.volumes[uid].raftIndex) == size(variables.record.raftIndex) ?
         variables.volumes[uid].raftIndex >= variables.record.raftIndex :
-        size(variables.volumes[uid].raftIndex) > size(variables.record.raftIndex)))
+        size(variables.volumes[uid].raftIndex) > size(variables.record.raftIndex))))
     - name: conditionReasons
       expression: variables.guard.status.?conditions.orValue([]).map(one, one.?reason.orValue(''))
     # AKS adds the first two exclusions to the namespaceSelector of every webhook. The status reports any other.
@@ -385,6 +392,12 @@ spec:
     # The status may be old. If the PVCs of a quorum are kept, one of them also has each write that was made since.
     - name: hasRemainingQuorum
       expression: 2 * size(variables.remainingVoters) > variables.guard.status.?voters.orValue(0)
+    # The leader has all data of a healthy learner, whose raft index is higher if it has answered after the next write.
+    - name: leaderOfLearner
+      expression: >-
+        variables.guard.status.?members.orValue([]).exists(one,
+        one.?id.orValue('') == variables.record.member && one.health == 'Healthy' && one.?role.orValue('') == 'Learner') ?
+        variables.healthyVoters.filter(one, one.?role.orValue('') == 'Leader').map(one, one.id) : []
     # Members that came back empty are healthy too. The raft indexes are compared as text, because uint() fails on some that
     # the CRD accepts, and the policy ignores an expression that fails.
     - name: isDataOnRemainingVoter
@@ -392,9 +405,10 @@ spec:
         variables.volumes.exists(uid, has(variables.volumes[uid].claim) && has(variables.volumes[uid].member) &&
         variables.volumes[uid].member in variables.remainingVoters &&
         variables.volumes[uid].clusterId == variables.record.clusterId &&
+        (variables.volumes[uid].member in variables.leaderOfLearner ||
         (size(variables.volumes[uid].raftIndex) == size(variables.record.raftIndex) ?
         variables.volumes[uid].raftIndex >= variables.record.raftIndex :
-        size(variables.volumes[uid].raftIndex) > size(variables.record.raftIndex)))
+        size(variables.volumes[uid].raftIndex) > size(variables.record.raftIndex))))
     - name: conditionReasons
       expression: variables.guard.status.?conditions.orValue([]).map(one, one.?reason.orValue(''))
     # AKS adds the first two exclusions to the namespaceSelector of every webhook. The status reports any other.

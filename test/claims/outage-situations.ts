@@ -99,6 +99,7 @@ function buildEtcd({ members, hasCorruptAlarmWithoutMember }: Situation): FakeEt
     fake.running = !isDown(member);
     if (member.state === 'unreachable') fake.reach = 'forbids';
     if (member.state === 'lagging') fake.lagEntries = 500_000;
+    if (member.state === 'learner') fake.laterEntries = 1;
     if (member.state === 'alone') fake.isAlone = true;
   }
   const corrupt = listed.filter(({ state }) => state === 'corrupt').map(({ pod }) => etcd.member(pod).id);

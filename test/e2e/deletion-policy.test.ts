@@ -153,15 +153,17 @@ const HEALTHY: Reported = { isHealthy: true, raftIndex: 7 };
 const DOWN: Reported = { isHealthy: false, raftIndex: 7 };
 /** A member that runs on a Terminating PVC. */
 const AT_RISK: Reported = { ...HEALTHY, isDataAtRisk: true };
+const LEADER: Reported = { ...HEALTHY, role: 'Leader' };
+const LEARNER: Reported = { ...HEALTHY, role: 'Learner' };
 
 /** A member in the status, and the record of its PVC. */
 type Voter = Reported & { readonly member?: Fields; readonly record?: Fields };
 
 /** An etcd with a leader, whose first voter has the PVC. That PVC has no "etcd" in its name. */
 function withVoters(voters: readonly Voter[], claim: Fields = {}): Setup {
-  const members = voters.map(({ isHealthy, isDataAtRisk, member }, at) => ({
+  const members = voters.map(({ isHealthy, isDataAtRisk, role = 'Follower', member }, at) => ({
     id: `a${at}`,
-    role: 'Follower',
+    role,
     health: isHealthy ? 'Healthy' : 'Unknown',
     dataAtRisk: isDataAtRisk,
     ...member,
@@ -191,9 +193,10 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
   const TOO_FEW = /too few other members were healthy.* Reason: DeletionProtected/;
   const downBeside = (other: Voter): Setup => withVoters([DOWN, other, other]);
   const withCorruptAlarm = (own: Voter): Setup => {
-    const setup = withVoters([own, HEALTHY, HEALTHY]);
+    const setup = withVoters([own, LEADER, HEALTHY]);
     return { ...setup, status: { ...setup.status, ...withCondition('Writable', 'CorruptAlarm') } };
   };
+  const LATE_LEARNER: Voter = { ...LEARNER, raftIndex: 8 };
   const MOVED: Voter = { ...HEALTHY, record: { member: 'a0', raftIndex: '8' } };
   const withIndexes = (own: string, others: string): Setup => {
     const other = { ...HEALTHY, record: { raftIndex: others } };
@@ -227,8 +230,22 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
     ['that is Lost', { ...withVoters(ALL_HEALTHY), phase: 'Lost' }, PASSES],
     ['of a member that is down', downBeside(HEALTHY), PASSES],
     ['of an unhealthy member', withVoters([{ ...DOWN, member: { health: 'Unhealthy' } }, HEALTHY, HEALTHY]), PASSES],
-    ['of a learner', withVoters([{ ...HEALTHY, member: { role: 'Learner' } }, HEALTHY]), PASSES],
+    ['of a learner', withVoters([LEARNER, HEALTHY]), PASSES],
     ['of a removed member', withVoters([{ ...DOWN, record: { removed: true } }, DOWN, HEALTHY]), PASSES],
+    ['of a learner that has answered after a write', withVoters([LATE_LEARNER, LEADER, HEALTHY, HEALTHY]), PASSES],
+    ['of that learner during a CORRUPT alarm', withCorruptAlarm(LATE_LEARNER), /etcd has a CORRUPT/],
+    ['of that learner if it is down', withVoters([{ ...LATE_LEARNER, isHealthy: false }, LEADER, HEALTHY]), LAST_COPY],
+    [
+      "of that learner if the leader's data is at risk",
+      withVoters([LATE_LEARNER, { ...LEADER, isDataAtRisk: true }, HEALTHY, HEALTHY]),
+      LAST_COPY,
+    ],
+    [
+      "of that learner if the leader's data is on no PVC",
+      withVoters([LATE_LEARNER, { ...LEADER, record: { claim: undefined } }, HEALTHY, HEALTHY]),
+      LAST_COPY,
+    ],
+    ['of a voter beside that learner', withVoters([HEALTHY, LEADER, HEALTHY, LATE_LEARNER]), RETRY],
     ['of the second of two members that are down', withVoters([DOWN, DOWN, HEALTHY]), TOO_FEW],
     ['of one of two members that are down among five', withVoters([DOWN, DOWN, ...ALL_HEALTHY]), PASSES],
     ['beside a member whose data is at risk', withVoters([DOWN, AT_RISK, HEALTHY]), /too few other.* DataKept says/],
@@ -250,7 +267,7 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
     ],
     ['of a member that is down during a CORRUPT alarm', withCorruptAlarm(DOWN), /last good copy: etcd has a CORRUPT/],
     ['of a removed member during a CORRUPT alarm', withCorruptAlarm({ ...DOWN, record: { removed: true } }), PASSES],
-    ['beside a voter and a learner', withVoters([DOWN, HEALTHY, { ...HEALTHY, member: { role: 'Learner' } }]), TOO_FEW],
+    ['beside a voter and a learner', withVoters([DOWN, HEALTHY, LEARNER]), TOO_FEW],
     ['beside members of another cluster', downBeside({ ...HEALTHY, record: { clusterId: 'c2' } }), LAST_COPY],
     ['beside members without a PVC', downBeside({ ...HEALTHY, record: { claim: undefined } }), LAST_COPY],
     // An expression that reads a missing field fails, and the policy then allows the request.
@@ -309,13 +326,21 @@ describe('the deletion protection policy, for a PVC of an etcd that has a leader
     });
   });
 
-  test('agrees with the model on each status of three voters', async () => {
+  test('agrees with the model on each status of three voters, and of a learner', async () => {
     const kinds = [
       AT_RISK,
       ...[HEALTHY, DOWN].flatMap((kind) => [6, 7, 8].map((raftIndex) => ({ ...kind, raftIndex }))),
     ];
     const pairs = kinds.flatMap((first, at) => kinds.slice(at).map((second) => [first, second]));
-    const cases = [HEALTHY, DOWN].flatMap((own) => pairs.map((others) => ({ own, others })));
+    const cases = [
+      ...[HEALTHY, DOWN].flatMap((own) => pairs.map((others) => ({ own, others }))),
+      ...[HEALTHY, DOWN].flatMap((kind) =>
+        kinds.map((leader) => ({
+          own: { ...kind, role: 'Learner' } as const,
+          others: [{ ...leader, role: 'Leader' } as const, ...[6, 6].map((raftIndex) => ({ ...HEALTHY, raftIndex }))],
+        })),
+      ),
+    ];
     const claims: string[] = [];
     for (const { own, others } of cases) claims.push((await createEtcd(withVoters([own, ...others]))).claim);
     await settle();

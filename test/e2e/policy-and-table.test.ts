@@ -153,3 +153,29 @@ test('while etcd-guard is down, no PVC can be deleted that its webhook would kee
   for (const reason of ['QuorumAtRisk', 'DataInUse', 'Unverifiable', 'DeletionProtected'])
     expect(tally.counts).toHaveProperty([`${reason} by policy`]);
 }, 600_000);
+
+test.each([
+  { hasCorruptAlarmWithoutMember: false, forLearner: 'nothing' },
+  { hasCorruptAlarmWithoutMember: true, forLearner: 'policy' },
+])(
+  '$forLearner keeps the PVC of a healthy learner that answers last, with a CORRUPT alarm: $hasCorruptAlarmWithoutMember',
+  { timeout: 120_000 },
+  async ({ hasCorruptAlarmWithoutMember, forLearner }) => {
+    const members = (['healthy', 'healthy', 'healthy', 'learner'] as const).map(
+      (state, at) => ({ pod: `kv-${at}`, state, claim: 'bound', record: 'current', breakGlass: 'none' }) as const,
+    );
+    const situation = { members, hasSignOfEtcd: false, hasCorruptAlarmWithoutMember, isSuspended: false };
+    const namespace = `learner-${forLearner}`;
+    const { guard, verdicts } = await observe(situation);
+    await store(namespace, situation, guard);
+    await settle(`after-${namespace}`);
+    const claims = members.map(({ pod }) => `/api/v1/namespaces/${namespace}/persistentvolumeclaims/data-${pod}`);
+    expect(await Promise.all(claims.map((path) => findObstacle(path)))).toEqual([
+      'policy',
+      'policy',
+      'policy',
+      forLearner,
+    ]);
+    expect(verdicts).toContainEqual({ member: members[3], caller: 'jane', outcome: 'allowed' });
+  },
+);

@@ -29,6 +29,8 @@ export interface FakeMember {
   /** How it responds while it runs. A member that does not run refuses connections. */
   reach: 'answers' | 'hangs' | 'forbids' | 'servesNoRead';
   lagEntries: number;
+  /** The number of writes that it has seen beyond the others' Status, because it answers later. */
+  laterEntries?: number;
   /** The member reports the Status of a separate cluster. */
   isAlone?: true;
   /** The leader that it reports, if that differs from the real one. */
@@ -182,7 +184,7 @@ export class FakeEtcd implements EtcdCluster {
       memberList: member.learner ? null : this.#list(),
       leader: this.#getNamedLeader(member),
       term: 7n,
-      raftIndex: RAFT_INDEX,
+      raftIndex: RAFT_INDEX + BigInt(member.laterEntries ?? 0),
       appliedIndex: RAFT_INDEX - BigInt(member.lagEntries),
       corrupt: [],
       noSpace: [],

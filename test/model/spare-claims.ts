@@ -1,7 +1,8 @@
 import type { Model, Step } from './explore.ts';
 
 /**
- * Three voters whose PVCs are deleted while etcd-guard is down, so that the admission policy decides by the last status.
+ * Three voters, and perhaps a learner, whose PVCs are deleted while etcd-guard is down, so that the admission policy
+ * decides by the last status.
  * etcd goes on accepting writes, and its members fail and recover. Before that status, members may come back empty, and
  * the webhook may allow the deletion of a PVC, on which its member then recovers.
  */
@@ -12,6 +13,8 @@ export interface Parts {
   readonly needsHealthyQuorum: boolean;
   readonly comparesRaftIndex: boolean;
   readonly discountsDataAtRisk: boolean;
+  readonly needsHealthyLearner: boolean;
+  readonly needsLearnersLeader: boolean;
 }
 
 export const FULL_DESIGN: Parts = {
@@ -19,26 +22,37 @@ export const FULL_DESIGN: Parts = {
   needsHealthyQuorum: true,
   comparesRaftIndex: true,
   discountsDataAtRisk: true,
+  needsHealthyLearner: true,
+  needsLearnersLeader: true,
 };
 
-/** What the status says about a voter and its PVC. */
+/** What the status says about a member and its PVC. */
 export interface Reported {
   readonly isHealthy: boolean;
   readonly raftIndex: number;
   readonly isDataAtRisk?: boolean;
+  /** The default is Follower. */
+  readonly role?: 'Leader' | 'Follower' | 'Learner';
 }
 
-/** The rule of "PVCs that the policy decides" in docs/dev/decision.md, for listed voters of one cluster. */
+/** The rule of "PVCs that the policy decides" in docs/dev/decision.md, for listed members of one cluster. */
 export function isSpare(own: Reported, others: readonly Reported[], parts = FULL_DESIGN): boolean {
-  const remaining = [own, ...others].filter(
+  const voters = [own, ...others].filter(({ role }) => role !== 'Learner');
+  const remaining = voters.filter(
     ({ isHealthy, isDataAtRisk = false }) => isHealthy && !(parts.discountsDataAtRisk && isDataAtRisk),
   );
-  if (parts.keepsHealthyVoters && own.isHealthy) return false;
-  if (parts.needsHealthyQuorum && remaining.length <= (others.length + 1) / 2) return false;
-  return remaining.some(({ raftIndex }) => !parts.comparesRaftIndex || raftIndex >= own.raftIndex);
+  if (parts.keepsHealthyVoters && own.isHealthy && own.role !== 'Learner') return false;
+  if (parts.needsHealthyQuorum && remaining.length <= voters.length / 2) return false;
+  return remaining.some((voter) => hasDataOf(own, voter, parts));
 }
 
-interface Voter {
+function hasDataOf(own: Reported, voter: Reported, parts: Parts): boolean {
+  const isLearning = own.role === 'Learner' && (own.isHealthy || !parts.needsHealthyLearner);
+  if (isLearning && (voter.role === 'Leader' || !parts.needsLearnersLeader)) return true;
+  return !parts.comparesRaftIndex || voter.raftIndex >= own.raftIndex;
+}
+
+interface Member {
   readonly isUp: boolean;
   readonly raftIndex: number;
   /** Its PVC is Terminating. The member may still run. */
@@ -46,7 +60,8 @@ interface Voter {
 }
 
 interface State {
-  readonly voters: readonly Voter[];
+  /** The voters, and then the learner if there is one. */
+  readonly members: readonly Member[];
   readonly acknowledged: number;
   /** Writes to an empty cluster could overtake the old raft index, which etcd-guard can't notice. So none is made. */
   readonly wasWiped: boolean;
@@ -54,60 +69,83 @@ interface State {
   readonly status: readonly Reported[] | null;
 }
 
-const MAX_WRITES = 2;
-const NEW_VOTER: Voter = { isUp: true, raftIndex: 0, isDeleted: false };
+const VOTERS = 3;
+const NEW_MEMBER: Member = { isUp: true, raftIndex: 0, isDeleted: false };
 
-export function spareClaims(parts: Parts): Model<State> {
+/** The size of a model. A learner multiplies the number of states. */
+export interface Size {
+  readonly learners: 0 | 1;
+  readonly writes: number;
+}
+
+export function spareClaims(parts: Parts, { learners, writes }: Size): Model<State> {
+  const members = Array.from({ length: VOTERS + learners }, () => NEW_MEMBER);
   return {
-    start: { voters: [NEW_VOTER, NEW_VOTER, NEW_VOTER], acknowledged: 0, wasWiped: false, status: null },
+    start: { members, acknowledged: 0, wasWiped: false, status: null },
     listSteps: (state) => [
-      ...state.voters.flatMap((voter, at) => listVoterSteps(state, voter, at, parts)),
-      ...listWrites(state),
+      ...state.members.flatMap((member, at) => listMemberSteps(state, member, at, parts)),
+      ...(state.acknowledged < writes ? listWrites(state) : []),
       ...listOutages(state),
     ],
     key: (state) => JSON.stringify(state),
-    findViolation: ({ voters, acknowledged }) =>
-      voters.some(({ isDeleted, raftIndex }) => !isDeleted && raftIndex >= acknowledged)
-        ? null
-        : 'an acknowledged write is on no PVC that is kept',
+    findViolation: (state) =>
+      hasAllWrites(state.members, state) ? null : 'an acknowledged write is on no PVC that is kept',
   };
 }
 
-function listVoterSteps(state: State, voter: Voter, at: number, parts: Parts): readonly Step<State>[] {
-  const { voters, status, acknowledged } = state;
-  const change = (changes: Partial<Voter>): State => ({ ...state, voters: voters.with(at, { ...voter, ...changes }) });
-  const steps = [{ label: `${at} ${voter.isUp ? 'fails' : 'recovers'}`, next: change({ isUp: !voter.isUp }) }];
+function hasAllWrites(members: readonly Member[], { acknowledged }: State): boolean {
+  return members.some(({ isDeleted, raftIndex }) => !isDeleted && raftIndex >= acknowledged);
+}
+
+function listMemberSteps(state: State, member: Member, at: number, parts: Parts): readonly Step<State>[] {
+  const { members, status } = state;
+  const change = (changes: Partial<Member>): State => ({
+    ...state,
+    members: members.with(at, { ...member, ...changes }),
+  });
+  const steps = [{ label: `${at} ${member.isUp ? 'fails' : 'recovers'}`, next: change({ isUp: !member.isUp }) }];
   if (status?.some((own, index) => index === at && isSpare(own, status.toSpliced(at, 1), parts)))
     steps.push({ label: `the PVC of ${at} is deleted`, next: change({ isDeleted: true }) });
-  if (status !== null) return steps;
-  const othersKept = voters.toSpliced(at, 1).filter(({ isDeleted }) => !isDeleted);
-  if (!othersKept.some(({ raftIndex }) => raftIndex >= acknowledged)) return steps;
-  if (!voter.isUp && othersKept.filter(({ isUp }) => isUp).length === 2)
+  if (status !== null || at >= VOTERS || !hasAllWrites(members.toSpliced(at, 1), state)) return steps;
+  const otherVoters = members.slice(0, VOTERS).toSpliced(at, 1);
+  if (
+    !member.isUp &&
+    otherVoters.every(({ isUp, isDeleted }) => isUp && !isDeleted) &&
+    hasAllWrites(otherVoters, state)
+  )
     steps.push({ label: `the webhook allows deleting the PVC of ${at}`, next: change({ isDeleted: true }) });
   return [...steps, { label: `${at} comes back empty`, next: { ...change({ raftIndex: 0 }), wasWiped: true } }];
 }
 
-function hasQuorum({ voters }: State): boolean {
-  return voters.filter(({ isUp }) => isUp).length >= 2;
+function listRunningVoters({ members }: State): readonly Member[] {
+  return members.slice(0, VOTERS).filter(({ isUp }) => isUp);
+}
+
+function hasQuorum(state: State): boolean {
+  return listRunningVoters(state).length >= 2;
 }
 
 function listWrites(state: State): readonly Step<State>[] {
-  if (!hasQuorum(state) || state.wasWiped || state.acknowledged === MAX_WRITES) return [];
+  if (!hasQuorum(state) || state.wasWiped) return [];
   const acknowledged = state.acknowledged + 1;
-  const voters = state.voters.map((voter) => (voter.isUp ? { ...voter, raftIndex: acknowledged } : voter));
-  return [{ label: 'a write is acknowledged', next: { ...state, voters, acknowledged } }];
+  const members = state.members.map((member) => (member.isUp ? { ...member, raftIndex: acknowledged } : member));
+  return [{ label: 'a write is acknowledged', next: { ...state, members, acknowledged } }];
 }
 
 /** A member that is up may be reported as unhealthy, as while its pod is terminating or reserved. */
 function listOutages(state: State): readonly Step<State>[] {
   // Without a quorum the status names no leader, and the policy keeps every PVC.
   if (state.status !== null || !hasQuorum(state)) return [];
-  return Array.from({ length: 2 ** state.voters.length }, (_, bits) => {
-    const status = state.voters.map(({ isUp, raftIndex, isDeleted }, at) => ({
-      isHealthy: isUp && (bits & (1 << at)) !== 0,
-      raftIndex,
-      isDataAtRisk: isDeleted,
-    }));
+  const leaderIndex = Math.max(...listRunningVoters(state).map(({ raftIndex }) => raftIndex));
+  const leader = state.members.findIndex(({ isUp, raftIndex }) => isUp && raftIndex === leaderIndex);
+  return Array.from({ length: 2 ** state.members.length }, (_, bits) => {
+    const status = state.members.map(({ isUp, raftIndex, isDeleted }, at): Reported => {
+      const reported = { isHealthy: isUp && (bits & (1 << at)) !== 0, raftIndex, isDataAtRisk: isDeleted };
+      if (at < VOTERS) return { ...reported, role: at === leader ? 'Leader' : 'Follower' };
+      // Voters that came back empty don't list the learner. One that follows them may answer after the next write.
+      const isHealthy = reported.isHealthy && raftIndex <= leaderIndex;
+      return { ...reported, role: 'Learner', isHealthy, raftIndex: isHealthy ? leaderIndex + 1 : raftIndex };
+    });
     return { label: `etcd-guard writes ${JSON.stringify(status)}, and goes down`, next: { ...state, status } };
   });
 }
