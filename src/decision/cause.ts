@@ -117,6 +117,11 @@ export type HealthProblem =
 /** The cause for a pod of which there is no answer on record. */
 export const NO_ANSWER: Cause = { kind: 'NoAnswer' };
 
+/** True if nothing at all came back, as from a member that hangs, or behind a firewall that drops packets. */
+export function isTimeout(cause: Cause | null): boolean {
+  return cause?.kind === 'Timeout' || cause?.kind === 'ConnectionTimedOut';
+}
+
 /** The part of the EtcdGuard's connection settings that a member does not accept. A retry fails in the same way. */
 export type RejectedSetting = 'tls' | 'login' | 'protocol';
 

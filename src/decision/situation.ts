@@ -136,6 +136,12 @@ export interface Guard extends GuardForRules {
   readonly remainingSilenceMs?: number;
   /** The tool that applies the EtcdGuard, and would revert a patch. Absent if none is known. */
   readonly managedBy?: string;
+  /** The requirements of its selector. Absent for an EtcdGuard from a file. */
+  readonly podRequirements?: readonly {
+    readonly key: string;
+    readonly operator: string;
+    readonly values?: readonly string[] | undefined;
+  }[];
   /** Set if the members serve TLS. */
   readonly usesTls?: true;
   /** Set if auto-protect made it without credentials, and may not read any. */
@@ -277,6 +283,8 @@ export interface PodFacts extends PodForRules {
   readonly claimsOfDeletedOwner?: readonly string[];
   /** Set if the pod is terminating, and has no controller that would make it anew. */
   readonly goesForGood?: true;
+  /** Set if the pod has only just begun to stop, stopped or started, or waits for a cordoned node. */
+  readonly isExpectedBack?: true;
   /** How the member is configured, for the commands that denials suggest. Absent if no container looks like etcd. */
   readonly setup?: MemberSetup;
   /** Whether the member's client port serves TLS. Absent if the pod does not show that. */

@@ -162,10 +162,12 @@ function explainTooFewVoters(
   if (kind === 'allow') return toWarning(shrink, `by policy, although it ${effect} (${voterSummary})`);
   if (isDataProtected) return toDenial({ ...describeProtectedData(shrink, effect), details: voterSummary });
   const why = [`${describeShrink(shrink)} ${effect}.`, describeDataLoss(shrink)];
+  const mayPassOnceRead = hasUnreadClaim && remainingCount + losingData.length >= requiredCount;
+  const retry: readonly Advice[] = mayPassOnceRead ? [['retry once etcd-guard can read the PVCs']] : [];
   // No repair helps if the change leaves too few voters even when all are healthy.
   const repair = view.voters - removedCount >= view.quorum ? lostNodeRepair : null;
   const voterSteps = shrink.to > 0 ? [shrink.voterAdvice, repair].flatMap((step) => (step ? [step] : [])) : [];
-  return toDenial({ why, next: [...voterSteps, ...buildAdvice(shrink)], details: voterSummary });
+  return toDenial({ why, next: [...retry, ...voterSteps, ...buildAdvice(shrink)], details: voterSummary });
 }
 
 /** Describes a request that `quorum: Warn` would allow if the data outlived the pods. */

@@ -17,6 +17,7 @@ export function adviseOnCrashedVoter(context: ReplaceContext): string | null {
   const replace = `only if the log says that its data is damaged or lost, replace ${pod}, which deletes its data`;
   return formatNextSteps([
     buildEndedLogAdvice(pod, voter.problem.container, guard.namespace),
-    buildReplaceAdvice(replace, pod, context),
+    // The kubelet restarts the container, which usually suffices.
+    ...(voter.problem.isStuck ? [buildReplaceAdvice(replace, pod, context)] : []),
   ]);
 }

@@ -1,8 +1,9 @@
-import { findRejectedSetting } from '../decision/cause.ts';
+import { findRejectedSetting, isTimeout } from '../decision/cause.ts';
 import { describeCause } from '../decision/messages/causes.ts';
+import { NETWORK_POLICY_LINK } from '../decision/messages/network-policy.ts';
 import { describeCertificateLogin } from '../decision/messages/rejected-credentials.ts';
 import { listProxyAdvice, type ConnectionEvidence } from '../decision/messages/proxy.ts';
-import type { Answer, Guard, Policy } from '../decision/situation.ts';
+import { findCause, type Answer, type Guard, type Policy } from '../decision/situation.ts';
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 
 type FailedAnswer = Exclude<Answer, { readonly kind: 'status' }>;
@@ -23,6 +24,8 @@ const NEVER_SEEN_MESSAGE =
 
 const LOOPBACK_HINT =
   "An etcd server that is embedded in another program may listen on loopback only, and then can't be protected: label its StatefulSet etcd-guard.io/protect=disabled, or delete an EtcdGuard that you wrote";
+
+const NETWORK_POLICY_HINT = `A Ready pod does not answer, so a NetworkPolicy may block etcd-guard: see ${NETWORK_POLICY_LINK}`;
 
 interface Answers {
   readonly answers: ReadonlyMap<string, Answer>;
@@ -55,6 +58,7 @@ export function buildInForceCondition(
 
 function listHints(reason: string, { guard, pods = [], answers }: Answers): readonly string[] {
   if (reason === 'NotInForceConnectionRefused') return [LOOPBACK_HINT];
+  if (pods.some(({ name, ready }) => ready && isTimeout(findCause(answers.get(name))))) return [NETWORK_POLICY_HINT];
   const certificateLogin = reason === 'NotInForceLogin' && guard !== undefined && describeCertificateLogin(guard);
   return certificateLogin ? [certificateLogin] : listProxyAdvice({ pods, answers }).map(([text]) => text);
 }

@@ -88,6 +88,8 @@ export function findUnannouncedEffects(text: string): readonly string[] {
     if (READS.some((pattern) => pattern.test(command))) return [];
     // With the name of an etcd cluster, init prints only that cluster's manifests.
     if (/etcd-guard init \w\S* -n \S+ \| $/.test(text.slice(0, index))) return [];
+    // The copies only add access. test/e2e/manual/network-policy.test.ts checks that.
+    if (command === 'kubectl apply -f -' && /kubectl get networkpolicies .* \| $/.test(text.slice(0, index))) return [];
     if (SELECTS.test(command)) return [`${command}: may select objects of other workloads`];
     const [, notice] = ANNOUNCED.find(([pattern]) => pattern.test(command)) ?? [];
     const before = text.slice(0, index).replaceAll(/[\s>]+/g, ' ');

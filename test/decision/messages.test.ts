@@ -202,3 +202,18 @@ describe('text from outside', () => {
     return { served: false, statusAfterRead: null, cause: { kind: 'Other', text: NASTY } as const };
   }
 });
+
+test('a review that is out of time, and could not read the node, says only once to retry', () => {
+  const { target } = situation('etcd-0');
+  const verdict = decide(
+    situation('etcd-0', {
+      target: { ...target, node: 'node-0', isNodeUnread: true },
+      answers: new Map(),
+      proof: null,
+      obstacle: { kind: 'OutOfTime' },
+    }),
+  );
+  const message = verdict.kind === 'deny' ? verdict.message : '';
+  expect(message).toContain('Its node node-0 could not be read');
+  expect(message.match(/retry/gi)).toHaveLength(1);
+});

@@ -555,7 +555,7 @@ function waitPattern(name: string): string {
   return [
     `(can't be deleted|has to wait): (the deletion of )?${name} [^;\n]+`,
     'Without .+ would keep 1 healthy voter and needs 2\\.',
-    `Next: (bring ${name} back|see why ${name} has (ended|not started)|retry once ${name} is healthy)[^]+`,
+    `Next: (bring ${name} back|wait for it|see why ${name} has (ended|not started)|retry once ${name} is healthy)[^]+`,
     FACTS,
   ].join('\n');
 }

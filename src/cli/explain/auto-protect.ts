@@ -50,7 +50,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     AT_MOST_DATA,
     'The cluster has an EtcdGuard, but etcd-guard has not yet been able to contact a quorum of its members, so the leader and the quorum are not protected. The condition DeletionProtected says whether its PVCs are kept.',
     'See why: `kubectl describe etcdguard NAME -n NS`.',
-    'Allow traffic from etcd-guard in the NetworkPolicies of that namespace, and in your service mesh (docs/install/platforms.md#service-meshes).',
+    'Allow traffic from etcd-guard in the NetworkPolicies of that namespace (docs/protect/auto-protect.md#a-networkpolicy-blocks-etcd-guard), and in your service mesh (docs/install/platforms.md#service-meshes).',
   ],
   NeedsSecrets: [
     AT_MOST_DATA,

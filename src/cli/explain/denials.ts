@@ -1,6 +1,7 @@
 import type { DenialReason } from '../../decision/denial-reasons.ts';
 import { DATA_IN_PODS_LINK } from '../../decision/messages/deletion-protection.ts';
 import { formatGuardCommand, SUSPEND_WARNING } from '../../decision/messages/guard-command.ts';
+import { NETWORK_POLICY_LINK } from '../../decision/messages/network-policy.ts';
 import { MESH_LINK } from '../../decision/messages/proxy.ts';
 import { ADD_MEMBER_LINK, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { PEER_URL_GUIDE } from '../../decision/messages/tls-switch.ts';
@@ -48,7 +49,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
   QuorumAtRisk: [
     [
       'POD has to wait',
-      'Nothing is broken. Another member is starting, is being deleted or was just deleted, or its deletion was just allowed. If its pod is not deleted after all, that member counts as healthy again after two minutes.',
+      'Nothing shows a lasting fault. Another member is starting, has only just stopped answering, is being deleted or was just deleted, or its deletion was just allowed. If its pod is not deleted after all, that member counts as healthy again after two minutes.',
       `Retry once that member is healthy. This command waits until POD can be deleted: \`${formatGuardCommand('wait POD -n NS --for=deletable --timeout=5m')}\`.`,
       `A pod on a lost node stays Terminating. ${LOST_NODE_STEP}`,
     ],
@@ -62,7 +63,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       '… MEMBER is down',
       "Another member's container has exited, can't start or only idles, or its pod waits for a cordoned node.",
-      'If the pod waits for a cordoned node, uncordon that node.',
+      'If the pod waits for a cordoned node, uncordon that node when its maintenance has ended.',
       LOST_NODE_STEP,
       'If the container has exited, find out why: `kubectl logs MEMBER -n NS`.',
       'If the container has not started, it has no log. Find out why: `kubectl describe pod MEMBER -n NS`.',
@@ -181,13 +182,13 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       "No member responds. Either etcd is down, or the EtcdGuard's connection settings are wrong. If the requests time out although etcd responded earlier, suspect the network.",
       'Check whether the pods are running: `kubectl get pods -n NS`.',
       LOST_QUORUM_NODES_STEP,
-      'If the pods are running but none is Ready, read their logs. If a new pod would fix the problem, use break-glass on one pod. Data on a PVC is kept.',
-      `If the pods are Ready, check NetworkPolicies and any service mesh (${MESH_LINK}), and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints. That output omits settings that have their default value.`,
+      'If the pods are running but none is Ready, read their logs, and check whether a new NetworkPolicy cuts them off from each other. If a new pod would fix the problem, use break-glass on one pod. Data on a PVC is kept.',
+      `If the pods are Ready, check NetworkPolicies (${NETWORK_POLICY_LINK}) and any service mesh (${MESH_LINK}), and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints. That output omits settings that have their default value.`,
     ],
     [
       "etcd-guard can't reach the metrics of etcd cluster NAME",
       "etcd-guard has no credentials for this etcd, and no member's metrics answer. Either etcd is down, or something blocks their port.",
-      `Check the pods, NetworkPolicies and any service mesh (${MESH_LINK}): \`kubectl get pods,networkpolicies -n NS\`.`,
+      `Check the pods, NetworkPolicies (${NETWORK_POLICY_LINK}) and any service mesh (${MESH_LINK}): \`kubectl get pods,networkpolicies -n NS\`.`,
       'If the message says when to retry, etcd-guard stops checking these pods at that time. It then allows their deletion even if etcd needs them.',
     ],
     [

@@ -167,6 +167,11 @@ const OTHER_REASONS: Explanations = {
     "etcd-guard has stopped asking etcd by its metrics, because they did not answer for two minutes, or because a pod no longer serves them over plain HTTP. Until they answer again, the EtcdGuard keeps only the data. One that has been given credentials waits until those work. If it has seen a quorum with the etcd client before, it denies the deletions that it can't check instead.",
     METRICS_STEP,
   ],
+  PortUnreachable: [
+    "deletions can't be checked (Event)",
+    "etcd's pods are Ready, but none of them answers etcd-guard any more. The usual cause is a new NetworkPolicy, for example from an upgrade of etcd's chart.",
+    'Admit etcd-guard to the port in the message (docs/protect/auto-protect.md#a-networkpolicy-blocks-etcd-guard). If no NetworkPolicy is the cause, check the nodes and the logs of the pods.',
+  ],
   RolloutHeld: [
     'a rollout or a scale-down is blocked (Event)',
     "The StatefulSet has waited for more than 30 s to delete its next pod, because etcd-guard denies the deletion or denied it earlier. The Event's message has the cause.",

@@ -106,7 +106,7 @@ function describeRiskWithoutLeader({ data }: TargetFacts): string {
     : 'data may be lost';
 }
 
-/** True if no pod is Ready or answers, so that the fault is etcd's own, and the target's data outlives its pod. */
+/** True if no pod is Ready or answers, so that the EtcdGuard's settings are not the cause, and the target's data outlives its pod. */
 export function isHangingWithData({ guard, situation: { target, pods, answers } }: MessageContext): boolean {
   if (guard?.membersRunOnNodes === true || target.onLostNode === true) return false;
   return (

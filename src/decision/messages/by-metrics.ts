@@ -6,6 +6,7 @@ import { areMetricsSilent } from '../metrics-silence.ts';
 import { hasTooFewVoters, type MessageContext } from '../rule-context.ts';
 import type { Evidence } from '../situation.ts';
 import { formatSilentPodsSuffix } from './format.ts';
+import { NETWORK_POLICY_LINK } from './network-policy.ts';
 import { MESH_LINK } from './proxy.ts';
 import { formatRepairLink } from './repair-page.ts';
 
@@ -50,7 +51,7 @@ export function describeUnnamedLeader(context: MessageContext): string | null {
 /** Advises on metrics that don't answer. That says nothing about etcd itself. */
 export function buildSilentMetricsAdvice(namespace: string): Advice {
   return [
-    `check etcd's pods, and whether a NetworkPolicy or a service mesh (${MESH_LINK}) keeps etcd-guard from their metrics`,
+    `check etcd's pods, and whether a NetworkPolicy (${NETWORK_POLICY_LINK}) or a service mesh (${MESH_LINK}) keeps etcd-guard from their metrics`,
     `kubectl get pods,networkpolicies -n ${namespace}`,
   ];
 }

@@ -3,13 +3,13 @@ import { formatNames } from '../../text/names.ts';
 import type { Cause } from '../cause.ts';
 import { getQuorumSize, type ClusterView } from '../cluster-view.ts';
 import { findNewerData } from '../last-copy.ts';
-import type { Evidence, PodFacts, TargetFacts } from '../situation.ts';
+import { findCause, type Evidence, type PodFacts, type TargetFacts } from '../situation.ts';
 import { formatRepairLink, RESTORE_ADVICE } from './repair-page.ts';
 import { buildReplaceAdvice } from './replace-command.ts';
 import { describeVolumesOfAnotherCluster } from './several-clusters.ts';
 
 // A review reads no Node but that of its target, and nobody can tell a lost node from one that reboots. So the repairs
-// come after the steps that lose no data, and name their condition.
+// come after the steps that lose no data, name their condition, and are not offered during the first minutes.
 
 /** The evidence of any review. That of a pod's review may also say whether the target's Node is Ready. */
 type NodeEvidence = Evidence & { readonly target?: Pick<TargetFacts, 'name' | 'onLostNode'> };
@@ -26,7 +26,7 @@ const LOST_NODE_CAUSES: ReadonlySet<Cause['kind']> = new Set([
 
 /**
  * Returns the steps of a denial, followed by the repair for voters that may have lost their nodes, if there are any.
- * That repair takes the place of the general advice to restore etcd.
+ * That repair takes the place of the general advice to restore etcd, which is also left out while waiting may suffice.
  */
 export function withLostNodeRepair(
   steps: readonly Advice[],
@@ -34,7 +34,24 @@ export function withLostNodeRepair(
   view: ClusterView | null,
 ): readonly Advice[] {
   const repair = findLostNodeRepair(evidence, view);
-  return repair === null ? steps : [...steps.filter((step) => step !== RESTORE_ADVICE), repair];
+  const withoutRestore = steps.filter((step) => step !== RESTORE_ADVICE);
+  if (repair !== null) return [...withoutRestore, repair];
+  return view !== null && mayRegainQuorum(evidence, view) ? withoutRestore : steps;
+}
+
+/** True if the members that answer, and those that may soon answer again, are a quorum. */
+function mayRegainQuorum(evidence: NodeEvidence, view: ClusterView): boolean {
+  const voters = evidence.pods.filter((pod) => mayRunVoter(pod, view));
+  const silent = voters.filter(({ name }) => evidence.answers?.get(name)?.kind !== 'status');
+  const awaited = silent.filter((pod) => mayAnswerSoon(pod, evidence));
+  const count = voters.length - silent.length + awaited.length;
+  return awaited.length > 0 && count >= getQuorumSize(countVoters(evidence, view));
+}
+
+/** True if nothing shows yet that the pod's silence will last. A Ready pod may only have missed one timeout. */
+export function mayAnswerSoon({ name, ready, isExpectedBack }: PodFacts, { answers, target }: NodeEvidence): boolean {
+  if (isExpectedBack === true || findCause(answers?.get(name))?.kind === 'NodeCordoned') return true;
+  return ready === true && !(target?.name === name && target.onLostNode === true);
 }
 
 /** Returns the step that leads to "Replace a member", or to "Nodes are lost" if those nodes cost the quorum. */
@@ -42,10 +59,13 @@ export function findLostNodeRepair(evidence: NodeEvidence, view: ClusterView | n
   if (view === null || evidence.obstacle !== null) return null;
   // With several clusters, either repair may keep the one that is empty.
   if (view.memberListState === 'conflicting' || describeVolumesOfAnotherCluster(view, evidence) !== null) return null;
-  const pods = listPodsThatMayHaveLostNodes(evidence, view);
+  const suspects = listPodsThatMayHaveLostNodes(evidence, view);
+  const pods = evidence.pods
+    .filter((pod) => suspects.includes(pod.name) && !mayAnswerSoon(pod, evidence))
+    .map(({ name }) => name);
   if (pods.length === 0) return null;
   if (view.leader.kind === 'confirmed')
-    return haveNewerData(pods, evidence, view) ? null : buildReplacementStep(pods, evidence, view);
+    return haveNewerData(suspects, evidence, view) ? null : buildReplacementStep(pods, evidence, view);
   const voters = countVoters(evidence, view);
   if (voters - pods.length >= getQuorumSize(voters)) return null;
   return [`${formatCondition(pods)}, restore etcd, which may lose data: see ${formatRepairLink('nodes-are-lost')}`];

@@ -13,6 +13,8 @@ export function describeLostNode(context: MessageContext): Pick<DenialParts, 'wh
   if (node === undefined) return { why: [], next: [] };
   if (isNodeUnread === true && context.answer?.kind === 'silent') {
     const why = `Its node ${node} could not be read, so etcd-guard can't tell whether the pod is down.`;
+    // An obstacle has its own advice to retry, and may be why the read failed.
+    if (context.situation.obstacle !== null) return { why: [why], next: [] };
     return { why: [why], next: [["retry; if this lasts, check etcd-guard's permission to get nodes"]] };
   }
   const reason = isSilentOnLostNode(context) ? findReasonToStay(context) : null;

@@ -13,6 +13,7 @@ import {
   formatRetrySuffix,
 } from './format.ts';
 import { findDeletedOwnerAdvice } from './deletion-protection.ts';
+import { mayAnswerSoon } from './lost-node-repair.ts';
 import { listElsewhereAdvice } from './out-of-reach.ts';
 import { listProxyAdvice } from './proxy.ts';
 import { formatRepairLink } from './repair-page.ts';
@@ -251,7 +252,7 @@ function describeDownMember(member: MemberView, context: MessageContext): Missin
   const { problem } = member;
   const cause = `${name} is down (${describeHealthProblem(member)})`;
   if (problem?.kind === 'NodeCordoned' && context.guard !== null) {
-    const uncordon = 'uncordon that node (any pod can then start on that node); waiting does not help';
+    const uncordon = `wait for the maintenance of that node to end, then uncordon it (any pod can then start on that node). Until then, ${name} stays down`;
     const suspend = 'override (etcd stops until the node is back): suspend the EtcdGuard';
     return {
       cause,
@@ -293,21 +294,26 @@ function buildContainerAdvice(member: MemberView, context: MessageContext): Miss
 function describeSilentMember(member: MemberView, context: MessageContext): MissingVoter {
   const name = getMemberName(member);
   if (member.problem?.kind === 'Starting') {
-    const describe = `kubectl describe pod ${name} -n ${context.situation.target.namespace}`;
-    const wait = `wait for it${formatRetrySuffix(context)}. If it takes minutes, see why`;
-    return { cause: `${name} is starting`, next: [[wait, describe]], isTransient: true };
+    return { cause: `${name} is starting`, next: [buildWaitAdvice(name, context)], isTransient: true };
   }
-  const address = context.situation.pods.find((pod) => pod.name === name)?.address ?? null;
+  const pod = context.situation.pods.find((candidate) => candidate.name === name);
+  const address = pod?.address ?? null;
+  const cause = `${name} doesn't answer (${address === null ? '' : `${address}: `}${describeHealthProblem(member)})`;
   // A member that refuses connections may have stopped permanently.
   const extraAdvice =
     member.problem?.kind === 'ConnectionRefused'
       ? [buildDeleteInsteadAdvice(name, context)]
       : listProxyAdvice(context.situation, name);
-  return {
-    cause: `${name} doesn't answer (${address === null ? '' : `${address}: `}${describeHealthProblem(member)})`,
-    next: [buildBringBackAdvice(member, context), ...extraAdvice],
-    hasGenericAdvice: true,
-  };
+  return pod !== undefined && mayAnswerSoon(pod, context.situation)
+    ? { cause, next: [buildWaitAdvice(name, context), ...extraAdvice], isTransient: true }
+    : { cause, next: [buildBringBackAdvice(member, context), ...extraAdvice], hasGenericAdvice: true };
+}
+
+function buildWaitAdvice(pod: string, context: MessageContext): Advice {
+  return [
+    `wait for it${formatRetrySuffix(context)}. If it takes minutes, see why`,
+    `kubectl describe pod ${pod} -n ${context.situation.target.namespace}`,
+  ];
 }
 
 function buildBringBackAdvice(member: MemberView, context: MessageContext): Advice {

@@ -1,5 +1,7 @@
 import type { Advice } from '../../text/denial.ts';
+import type { MessageContext } from '../rule-context.ts';
 import type { Obstacle } from '../situation.ts';
+import { formatSilentPodsSuffix } from './format.ts';
 
 const OBSTACLE_ADVICE: Readonly<Record<Obstacle['kind'], string>> = {
   OutOfTime: 'retry',
@@ -13,4 +15,16 @@ export function buildObstacleAdvice(obstacle: Pick<Obstacle, 'kind'> | null): Ad
   return [
     obstacle === null ? 'repair etcd, unless it is only electing a leader, then retry' : OBSTACLE_ADVICE[obstacle.kind],
   ];
+}
+
+/** Returns a clause on what has kept the review from finishing, or null if nothing has. */
+export function describeObstacle(context: MessageContext): string | null {
+  const { obstacle, answers } = context.situation;
+  if (obstacle?.kind === 'OutOfTime') {
+    return answers === null
+      ? 'time ran out before etcd could be asked'
+      : `time ran out${formatSilentPodsSuffix(context)}`;
+  }
+  if (obstacle?.kind === 'LedgerUnavailable') return `no reservation can be made: ${obstacle.cause}`;
+  return obstacle?.cause ?? null;
 }

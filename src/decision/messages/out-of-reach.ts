@@ -1,7 +1,9 @@
 import type { Advice } from '../../text/denial.ts';
+import { isTimeout } from '../cause.ts';
 import { findCause, type Evidence } from '../situation.ts';
 import { buildSuspendWithWarning } from './guard-command.ts';
 import { findMissingPodsAdvice } from './missing-pods.ts';
+import { NETWORK_POLICY_LINK } from './network-policy.ts';
 import { listProxyAdvice } from './proxy.ts';
 
 export const MAY_RUN_ELSEWHERE = 'voters without a pod count as down; they may run elsewhere, which is not supported';
@@ -32,10 +34,10 @@ export function findOutOfReachAdvice(evidence: Evidence): Advice | undefined {
   const [guard] = evidence.guards;
   // A review that gets as far as a proof has reached enough members.
   if (guard === undefined || evidence.obstacle !== null || evidence.proof !== null) return undefined;
-  const causes = evidence.pods.map(({ name }) => findCause(evidence.answers?.get(name))?.kind);
-  const isCutOff = causes.every(Boolean) && causes.some((kind) => kind === 'Timeout' || kind === 'ConnectionTimedOut');
+  const causes = evidence.pods.map(({ name }) => findCause(evidence.answers?.get(name)));
+  const isCutOff = causes.every(Boolean) && causes.some(isTimeout);
   if (!isCutOff || guard.neverSawQuorum || guard.podsFrom === 'addresses')
     return [...listProxyAdvice(evidence), ...listElsewhereAdvice(evidence)][0];
-  const text = 'etcd has answered before, so if its pods run, check the network first, such as a new NetworkPolicy';
+  const text = `etcd has answered before, so if its pods run, check the network first, such as a new NetworkPolicy (${NETWORK_POLICY_LINK})`;
   return findMissingPodsAdvice(evidence) ?? [text, `kubectl get pods,networkpolicies -n ${guard.namespace}`];
 }

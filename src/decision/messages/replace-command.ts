@@ -7,7 +7,7 @@ import { formatRepairLink, formatReplacementLink } from './repair-page.ts';
 export interface ReplaceContext {
   readonly situation: {
     readonly guards: readonly Guard[];
-    readonly pods: readonly Pick<PodFacts, 'name' | 'setup'>[];
+    readonly pods: readonly Pick<PodFacts, 'name' | 'setup' | 'isExpectedBack'>[];
   };
   readonly view: ClusterView | null;
 }

@@ -36,6 +36,8 @@ import { formatGuardCommand } from '../messages/guard-command.ts';
 import {
   describeRequest,
   describeRestriction,
+  formatReservationAge,
+  formatReservationExpiry,
   formatRetrySuffix,
   describeUnhealthyTarget,
   formatClusterName,
@@ -44,6 +46,7 @@ import {
 } from '../messages/format.ts';
 import { allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
 import { describeProofFailure } from '../messages/causes.ts';
+import { buildObstacleAdvice, describeObstacle } from '../messages/obstacle.ts';
 import { buildSettingsAdvice } from '../messages/unhealthy-member.ts';
 
 // The rules and messages for the reason LeaderProtected: the target pod runs the leader, or a member that may be the
@@ -243,14 +246,30 @@ function describeAnsweringLeader(context: MessageContext, leaderClause: string, 
     ];
     return { why, next: [], offersOverride: true };
   }
+  const delay = handOff.kind === 'failed' ? null : describeDelay(context);
+  if (delay !== null) return { why: [`${leaderClause}, and ${delay.cause}.`], next: [delay.advice] };
   return { why: [`${leaderClause}.`, handOffFailure], ...adviseOnHealthyLeader(context) };
+}
+
+/** Says what holds up a caller who could otherwise remove the leader. Returns null for any other caller. */
+function describeDelay(context: MessageContext): { readonly cause: string; readonly advice: Advice } | null {
+  if (!isCallerEligibleForHandOff(context)) return null;
+  const { situation, targetReservation } = context;
+  if (situation.obstacle !== null) {
+    const cause = `etcd-guard could not finish its check: ${describeObstacle(context)}`;
+    return { cause, advice: buildObstacleAdvice(situation.obstacle) };
+  }
+  if (targetReservation === null || !mustAwaitExpiry(context)) return null;
+  return {
+    cause: `an attempt to remove it ${formatReservationAge(targetReservation)} did not succeed`,
+    advice: [`retry ${formatReservationExpiry(targetReservation)}`],
+  };
 }
 
 function adviseOnHealthyLeader(context: MessageContext): Omit<PodDenial, 'why'> {
   const followers = formatNames(context.remainingHealthyVoters.flatMap((member) => member.pods.slice(0, 1)).sort());
   const step = buildEvictionAdvice(context) ?? (isAskedByMetrics(context) ? null : buildHandOffAdvice(context));
   if (step !== null) return { next: [step, [`or delete a follower: ${followers}`]] };
-  // Such a caller is denied only until an earlier reservation has expired, or because the review ran out of time.
   if (isCallerEligibleForHandOff(context)) return { next: [['retry in a minute']] };
   return { next: [[`delete a follower instead: ${followers}`]], offersOverride: true };
 }

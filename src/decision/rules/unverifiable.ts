@@ -40,10 +40,11 @@ import { describeCause, describeProofFailure } from '../messages/causes.ts';
 import { buildLogAdvice } from '../messages/unhealthy-member.ts';
 import { findOutOfReachAdvice, listElsewhereAdvice } from '../messages/out-of-reach.ts';
 import { findMissingPodsAdvice } from '../messages/missing-pods.ts';
+import { listAdmitAdvice } from '../messages/network-policy.ts';
 import { findNotStartedAdvice } from '../messages/not-started.ts';
 import { listProxyAdvice } from '../messages/proxy.ts';
 import { describeTlsSwitch } from '../messages/tls-switch.ts';
-import { buildObstacleAdvice } from '../messages/obstacle.ts';
+import { buildObstacleAdvice, describeObstacle } from '../messages/obstacle.ts';
 
 /*
  * The rules for deletions whose safety can't be verified, and their messages. An obstacle is something that keeps the
@@ -245,28 +246,39 @@ function describeUnreachable(context: MessageContext): PodDenial | null {
       `etcd-guard can't reach ${isAskedByMetrics(context) ? 'the metrics of ' : ''}${formatClusterName(context)} (${cause})${formatStaysSuffix(context)}.`,
       describeDataAtRisk(context),
     ],
-    next: findNotStartedAdvice(context) ?? [buildUnreachableAdvice(context)],
+    next: findNotStartedAdvice(context) ?? listUnreachableAdvice(context),
     details: hasSingleCause ? formatNames(queriedPods) : describeSilentPods(context),
   };
 }
 
-function buildUnreachableAdvice(context: MessageContext): Advice {
+function listUnreachableAdvice(context: MessageContext): readonly Advice[] {
+  const { situation } = context;
+  const admit = listAdmitAdvice(situation);
   if (isAskedByMetrics(context))
-    return findMissingPodsAdvice(context.situation) ?? buildSilentMetricsAdvice(context.situation.target.namespace);
+    return [findMissingPodsAdvice(situation) ?? buildSilentMetricsAdvice(situation.target.namespace), ...admit];
   const check = `check etcd's pods. If they run, check port, addresses, tls and auth in spec.members of EtcdGuard ${formatGuardName(context)}`;
-  return findHangingAdvice(context) ?? findOutOfReachAdvice(context.situation) ?? [check];
+  return findHangingAdvice(context) ?? [findOutOfReachAdvice(situation) ?? [check], ...admit];
 }
 
 function formatStaysSuffix({ situation: { isAuditMode, target } }: MessageContext): string {
   return isAuditMode ? '' : `, so ${target.name} stays`;
 }
 
-function findHangingAdvice(context: MessageContext): Advice | null {
+function findHangingAdvice(context: MessageContext): readonly Advice[] | null {
+  const { situation } = context;
   // A member that waits for missing peers looks like one that hangs.
-  if (findMissingPodsAdvice(context.situation) !== undefined) return null;
-  const text =
-    'no pod is Ready, so the fault is in etcd. If a new pod would fix it, use the override on one pod. To see the log';
-  return isHangingWithData(context) ? buildLogAdvice(text, getTargetName(context), context) : null;
+  if (findMissingPodsAdvice(situation) !== undefined || !isHangingWithData(context)) return null;
+  const override = 'a new pod would fix it, use the override on one pod. To see the log';
+  const areAllStopped = [...(situation.answers?.values() ?? [])].every((one) => one.kind === 'silent' && one.isStopped);
+  if (areAllStopped)
+    return [buildLogAdvice(`no member runs, so the fault is in etcd. If ${override}`, getTargetName(context), context)];
+  return [
+    [
+      "no pod is Ready, so either the fault is in etcd, or a NetworkPolicy cuts the pods off, as an upgrade's new policy can do to the old pods. Compare the policies with the pods' labels",
+      `kubectl get pods,networkpolicies -n ${situation.target.namespace} --show-labels`,
+    ],
+    buildLogAdvice(`if ${override}`, getTargetName(context), context),
+  ];
 }
 
 /** Replaces the advice if there is no member list because members reject etcd-guard's TLS settings or login. */
@@ -295,17 +307,6 @@ function describeDoubt(context: MessageContext): string {
     describeUnclearCluster(context) ??
     describeProofFailure(findProofFailure(context) ?? { kind: 'NoLeader' })
   );
-}
-
-function describeObstacle(context: MessageContext): string | null {
-  const { obstacle: currentObstacle, answers } = context.situation;
-  if (currentObstacle?.kind === 'OutOfTime') {
-    return answers === null
-      ? 'time ran out before etcd could be asked'
-      : `time ran out${formatSilentPodsSuffix(context)}`;
-  }
-  if (currentObstacle?.kind === 'LedgerUnavailable') return `no reservation can be made: ${currentObstacle.cause}`;
-  return currentObstacle?.cause ?? null;
 }
 
 function describeUnclearCluster(context: MessageContext): string | null {

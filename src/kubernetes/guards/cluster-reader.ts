@@ -4,7 +4,7 @@ import type { ClusterView } from '../../decision/cluster-view.ts';
 import { NO_CLUSTER_ID, type EtcdAccess, type Guard, type PodFacts, type Policy } from '../../decision/situation.ts';
 import type { AskByMetrics, ConnectionSettings, EtcdCluster } from '../../etcd/types.ts';
 import { findManagingTool } from '../../objects/managing-tool.ts';
-import { matchesLabels, formatSelector } from './label-selector.ts';
+import { matchesLabels, formatSelector, toRequirements } from './label-selector.ts';
 import { isJobPod } from '../members/pod-facts.ts';
 import { policy } from './schema.ts';
 import {
@@ -46,7 +46,7 @@ import {
   type LivePod,
 } from '../members/live-pod.ts';
 import type { ReadNodeFiles } from '../connections/connection-sources.ts';
-import { withStoppedMemberExplanations } from '../members/stopped-member.ts';
+import { isExpectedBack, withStoppedMemberExplanations } from '../members/stopped-member.ts';
 import { readSuccessorFacts } from '../members/successor-facts.ts';
 import { podsIn } from '../api/resources.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
@@ -202,6 +202,7 @@ export class ClusterReader {
       const facts = {
         ...getPodFacts(pod, guard.spec),
         ...snapshot.dataAtRiskByPod.get(pod.name),
+        ...(isExpectedBack(pod, readAtMs) && { isExpectedBack: true as const }),
         ...(dataRecord !== null && { dataRecord }),
       };
       return access === 'metrics' ? toFactsForMetrics(facts, pod) : facts;
@@ -259,6 +260,7 @@ export class ClusterReader {
     const remainingSilenceMs = allowsAfterSilence ? getRemainingSilenceMs(guard, readAtMs) : null;
     return {
       ...toDecisionGuard(guard, access),
+      podRequirements: toRequirements(guard.spec.selector),
       ...getManagingTool(object),
       ...(lacksSecrets && { lacksSecrets }),
       ...(remainingSilenceMs !== null && { remainingSilenceMs }),

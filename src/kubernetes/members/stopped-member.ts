@@ -30,10 +30,8 @@ export function explainStoppedMember(
   downContainers: readonly ContainerSnapshot[],
   nowMs: number,
 ): PodCause | null {
-  const unscheduled = findFalseCondition(status, 'PodScheduled');
-  // The scheduler's message is `0/1 nodes are available: 1 node(s) were unschedulable.`
-  if (/\bunschedulable\b/.test(unscheduled?.message ?? '')) return { kind: 'NodeCordoned' };
-  const reason = getReason(unscheduled);
+  if (isWaitingForCordonedNode(status)) return { kind: 'NodeCordoned' };
+  const reason = getReason(findFalseCondition(status, 'PodScheduled'));
   if (reason !== null) return { kind: 'Unscheduled', reason };
   const stopped = listContainerStatuses(status).find(
     (container) => downContainers.some(({ name }) => name === container.name) && isStopped(container),
@@ -43,6 +41,26 @@ export function explainStoppedMember(
   // NaN if the time is missing or malformed; NaN never reaches STUCK_AFTER_MS.
   const unreadySinceMs = Date.parse(findFalseCondition(status, 'Ready')?.lastTransitionTime ?? '');
   return explainStoppedContainer(stopped, nowMs - unreadySinceMs);
+}
+
+/** True if the pod has only just begun to stop, stopped or started, or waits for a cordoned node. It needs no repair. */
+export function isExpectedBack(
+  { status, terminating }: { readonly status: PodStatus | undefined; readonly terminating: boolean },
+  nowMs: number,
+): boolean {
+  if (isWaitingForCordonedNode(status)) return true;
+  if (listContainerStatuses(status).some(({ restartCount = 0 }) => restartCount >= STUCK_AFTER_RESTARTS)) return false;
+  // A pod has no Ready condition until a kubelet has seen it.
+  const [ready, scheduled] = ['Ready', 'PodScheduled'].map((wanted) =>
+    status?.conditions?.find(({ type }) => type === wanted),
+  );
+  if (ready?.status === 'True') return terminating;
+  return nowMs - Date.parse((ready ?? scheduled)?.lastTransitionTime ?? '') < STUCK_AFTER_MS;
+}
+
+/** The scheduler's message is `0/1 nodes are available: 1 node(s) were unschedulable.` */
+function isWaitingForCordonedNode(status: PodStatus | undefined): boolean {
+  return /\bunschedulable\b/.test(findFalseCondition(status, 'PodScheduled')?.message ?? '');
 }
 
 function findFalseCondition(status: PodStatus | undefined, type: string) {

@@ -13,7 +13,7 @@ const replacing = edit('StatefulSet', 'etcd', {
 function crashing(pod: string): Step {
   const container = {
     name: 'etcd',
-    restartCount: 2,
+    restartCount: 5,
     state: { waiting: { reason: 'CrashLoopBackOff' } },
     lastState: { terminated: { exitCode: 2 } },
   };
