@@ -279,6 +279,8 @@ class Simulation {
     if (this.#shared.surroundings.onEmptyDirs !== true) return;
     if (permit.reason === 'QuorumAtRisk')
       this.#fail(`${permit.ask.pod} may go with its data, though the quorum needs it`);
+    // While only the second cluster shows a quorum, that quorum also counts for a pod that is down.
+    if (permit.reason === 'KnownDown' && this.#shared.surroundings.secondCluster) return;
     this.#checkPermit(permit, hasStopped);
   }
 

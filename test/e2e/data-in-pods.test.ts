@@ -13,6 +13,7 @@ import {
 import { IN_ORDER } from '../harness/installations/secured-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 import { findLoginEtcd } from '../harness/programs/login-etcd.ts';
+import { listPodNames } from '../harness/workloads/helm-etcd-chart.ts';
 import type { HelmEtcd } from '../harness/workloads/helm-etcd.ts';
 
 const LOSS = /denied the request: The data of etcd-\d would be lost with its pod: it is on an emptyDir\./;
@@ -28,10 +29,11 @@ afterAll(() => cluster?.stop());
 
 const getPodPath = (etcd: HelmEtcd, pod = 'etcd-0') => `${getNamespacePath(etcd)}/pods/${pod}`;
 
-function judgeEviction(etcd: HelmEtcd, name: string): Promise<string> {
-  const path = `${getPodPath(etcd, name)}/eviction?dryRun=All`;
-  return cluster.admin.requestText('POST', path, { metadata: { name } }).then(() => ALLOWED, String);
+function tryEviction(etcd: HelmEtcd, name: string): Promise<string> {
+  return cluster.admin.requestText('POST', `${getPodPath(etcd, name)}/eviction?dryRun=All`, { metadata: { name } });
 }
+
+const judgeEviction = (etcd: HelmEtcd, name: string) => tryEviction(etcd, name).then(() => ALLOWED, String);
 
 async function installProtected(setup: Setup): Promise<HelmEtcd> {
   const etcd = await cluster.install({ binaries: await findLoginEtcd(), onEmptyDirs: true, ...setup });
@@ -64,7 +66,7 @@ describe.concurrent.each([
   test('each deletion is denied, and each eviction is told to retry', IN_ORDER, async ({ expect }) => {
     for (const pod of etcd.pods) {
       expect(await cluster.kubectl(etcd, `delete pod ${pod}`)).toMatch(LOSS);
-      expect(await judgeEviction(etcd, pod)).toMatch(new RegExp(`429.*${LOSS.source}`, 's'));
+      await expect(tryEviction(etcd, pod)).rejects.toMatchObject({ code: 429, message: expect.stringMatching(LOSS) });
     }
     expect(await etcd.hasData()).toBe(true);
   });
@@ -119,8 +121,37 @@ test.concurrent('init says that drains will wait, and helm uninstall finishes un
   await cluster.remove(etcd);
 });
 
-test("the chart's value turns the rule off", async ({ expect }) => {
+test.concurrent('one member grows to three, and then a follower can be evicted', async ({ expect }) => {
   const etcd = await installProtected({ barrier: 'nothing', replicas: 1 });
+  await cluster.kubectl(
+    etcd,
+    'patch statefulset etcd -p {"spec":{"updateStrategy":{"$patch":"replace","type":"OnDelete"}}}',
+  );
+  const args = '/spec/template/spec/containers/0/args';
+  for (const replicas of [2, 3]) {
+    const peers = listPodNames('etcd', replicas).map((pod) => `${pod}=http://${pod}.etcd:2380`);
+    const patch = [
+      { op: 'add', path: `${args}/-`, value: `--initial-cluster=${peers.join()}` },
+      { op: 'add', path: `${args}/-`, value: '--initial-cluster-state=existing' },
+      { op: 'replace', path: '/spec/replicas', value: replicas },
+    ];
+    await etcd.addMember(`etcd-${replicas - 1}`);
+    expect(await cluster.kubectl(etcd, `patch statefulset etcd --type=json -p ${JSON.stringify(patch)}`)).toContain(
+      'patched',
+    );
+    await expect.poll(() => cluster.kubectl(etcd, 'get etcdguards'), POLL).toContain(` ${replicas}/${replicas} `);
+  }
+  await etcd.moveLeader('etcd-0');
+  await expect.poll(() => judgeEviction(etcd, 'etcd-2'), POLL).toBe(ALLOWED);
+  expect(await etcd.hasData('etcd-2')).toBe(true);
+  await cluster.remove(etcd);
+});
+
+test("audit mode only reports the denial, and the chart's value turns the rule off", async ({ expect }) => {
+  const etcd = await installProtected({ barrier: 'nothing', replicas: 1 });
+  await cluster.guard.install('mode=audit');
+  const deletion = () => cluster.kubectl(etcd, 'delete pod etcd-0 --dry-run=server');
+  await expect.poll(deletion, POLL).toMatch(/deleted.*Warning: .*would be lost with its pod/s);
   await cluster.guard.install('autoProtect.deletionProtection=false');
-  await expect.poll(() => judgeEviction(etcd, 'etcd-0'), POLL).toBe(ALLOWED);
+  await expect.poll(deletion, POLL).toMatch(/deleted.*Warning: .*policy quorum: Warn/s);
 });
