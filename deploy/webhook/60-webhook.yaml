@@ -69,7 +69,8 @@ webhooks:
           !(has(request.userInfo.username) && request.userInfo.username in
           ['system:serviceaccount:kube-system:namespace-controller', 'system:serviceaccount:kube-system:pod-garbage-collector']) &&
           !(has(request.userInfo.username) && (request.userInfo.username in
-          ['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler'] ||
+          ['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler',
+          'system:serviceaccount:kube-system:kube-scheduler'] ||
           request.userInfo.username == 'system:kube-controller-manager' &&
           !(has(oldObject.status) && has(oldObject.status.conditions) && oldObject.status.conditions.exists(one,
           has(one.type) && one.type == 'Ready' && has(one.status) && one.status == 'True'))) &&
@@ -254,7 +255,8 @@ webhooks:
           !(has(request.userInfo.username) && request.userInfo.username in
           ['system:serviceaccount:kube-system:namespace-controller', 'system:serviceaccount:kube-system:pod-garbage-collector']) &&
           !(has(request.userInfo.username) && (request.userInfo.username in
-          ['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler'] ||
+          ['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler',
+          'system:serviceaccount:kube-system:kube-scheduler'] ||
           request.userInfo.username == 'system:kube-controller-manager' &&
           !(has(oldObject.status) && has(oldObject.status.conditions) && oldObject.status.conditions.exists(one,
           has(one.type) && one.type == 'Ready' && has(one.status) && one.status == 'True'))) &&

@@ -27,6 +27,9 @@ export const GARBAGE_COLLECTOR = `${KUBE_SYSTEM_ACCOUNT_PREFIX}generic-garbage-c
 /** Any controller, if kube-controller-manager runs without --use-service-account-credentials. */
 export const CONTROLLER_MANAGER = 'system:kube-controller-manager';
 
+/** The accounts of the scheduler. Gardener gives it the second. */
+export const SCHEDULERS: readonly string[] = ['system:kube-scheduler', `${KUBE_SYSTEM_ACCOUNT_PREFIX}kube-scheduler`];
+
 /** True for the garbage collector, and for the account that it shares where controllers have none of their own. */
 export function mayBeGarbageCollector(caller: Caller | undefined): boolean {
   return caller?.name === GARBAGE_COLLECTOR || caller?.name === CONTROLLER_MANAGER;
@@ -71,7 +74,7 @@ export const CONTROLLERS: ReadonlySet<string> = new Set([
   NODE_CONTROLLER,
   DEVICE_TAINT_CONTROLLER,
   // Preemption by a pod of higher priority.
-  'system:kube-scheduler',
+  ...SCHEDULERS,
   CONTROLLER_MANAGER,
 ]);
 

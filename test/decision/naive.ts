@@ -709,6 +709,7 @@ function isController(user: string): boolean {
     'daemon-set-controller',
     'device-taint-eviction-controller',
     'job-controller',
+    'kube-scheduler',
     'node-controller',
     'replicaset-controller',
     'replication-controller',

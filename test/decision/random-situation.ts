@@ -112,6 +112,7 @@ const CALLERS: readonly Caller[] = [
     'statefulset-controller',
     'node-controller',
     'replicaset-controller',
+    'kube-scheduler',
     'generic-garbage-collector',
     'pod-garbage-collector',
     'namespace-controller',

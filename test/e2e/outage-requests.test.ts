@@ -8,6 +8,7 @@ const TAINTS = `${ACCOUNT}node-controller`;
 const NAMESPACES = `${ACCOUNT}namespace-controller`;
 const POD_COLLECTOR = `${ACCOUNT}pod-garbage-collector`;
 const SCHEDULER = 'system:kube-scheduler';
+const GARDENER_SCHEDULER = `${ACCOUNT}kube-scheduler`;
 const MANAGER = 'system:kube-controller-manager';
 
 /** A request, and the webhook that receives it, if any. */
@@ -39,6 +40,9 @@ const DELETIONS: readonly Row[] = [
   [SCHEDULER, 'deletes', 'on-pvc', 'other-pods'],
   [SCHEDULER, 'deletes', 'on-empty-dir', 'pods'],
   [SCHEDULER, 'deletes', 'not-ready-on-empty-dir', 'pods'],
+  [GARDENER_SCHEDULER, 'deletes', 'on-pvc', 'other-pods'],
+  [GARDENER_SCHEDULER, 'deletes', 'on-empty-dir', 'pods'],
+  ['system:serviceaccount:default:kube-scheduler', 'deletes', 'on-pvc', 'pods'],
   [MANAGER, 'deletes', 'on-pvc', 'pods'],
   [MANAGER, 'deletes', 'not-ready-on-pvc', 'other-pods'],
   [MANAGER, 'deletes', 'no-conditions-on-pvc', 'other-pods'],

@@ -79,11 +79,12 @@ both etcd-guard and all members of a cluster on emptyDirs. The pod condition Dis
 stays on a pod after a denial, and would let anybody delete that pod.
 
 If controllers don't use separate service accounts, all of them are system:kube-controller-manager. That caller counts
-only for a pod that is not Ready, because it also deletes pods for rollouts.
+only for a pod that is not Ready, because it also deletes pods for rollouts. On Gardener, the scheduler has a service account.
 */}}
 {{- define "etcd-guard.cel.isMoved" -}}
 has(request.userInfo.username) && (request.userInfo.username in
-['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler'] ||
+['system:serviceaccount:kube-system:node-controller', 'system:kube-scheduler',
+'system:serviceaccount:kube-system:kube-scheduler'] ||
 request.userInfo.username == 'system:kube-controller-manager' &&
 !(has(oldObject.status) && has(oldObject.status.conditions) && oldObject.status.conditions.exists(one,
 has(one.type) && one.type == 'Ready' && has(one.status) && one.status == 'True'))) &&

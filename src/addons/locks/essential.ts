@@ -1,4 +1,4 @@
-import { CONTROLLER_MANAGER } from '../../decision/callers.ts';
+import { CONTROLLER_MANAGER, SCHEDULERS } from '../../decision/callers.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { formatResourceName, type Change, type ObjectFacts } from './change.ts';
 
@@ -65,7 +65,7 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
     id: 'volume',
     why: 'the volume controller binds a PVC to a volume, and the scheduler chooses a node for the PVC; otherwise the pod that uses the PVC never starts',
     applies: (change) =>
-      (isController(change, 'persistent-volume-binder') || change.user.name === SCHEDULER) &&
+      (isController(change, 'persistent-volume-binder') || SCHEDULERS.includes(change.user.name)) &&
       formatResourceName(change.location) === 'persistentvolumeclaims' &&
       keepsLabels(change),
   },
@@ -92,7 +92,6 @@ function isKubelet({ user }: Change): boolean {
 }
 
 const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
-const SCHEDULER = 'system:kube-scheduler';
 /** etcd-guard's default service account, which sets the readiness gate conditions of pods. */
 const ETCD_GUARD_ACCOUNT = 'system:serviceaccount:etcd-guard:etcd-guard';
 
@@ -102,7 +101,9 @@ function isController({ user }: Change, name: string): boolean {
 
 function isControlPlane({ user }: Change): boolean {
   return (
-    user.name.startsWith(KUBE_SYSTEM_ACCOUNT_PREFIX) || user.name === CONTROLLER_MANAGER || user.name === SCHEDULER
+    user.name.startsWith(KUBE_SYSTEM_ACCOUNT_PREFIX) ||
+    user.name === CONTROLLER_MANAGER ||
+    SCHEDULERS.includes(user.name)
   );
 }
 

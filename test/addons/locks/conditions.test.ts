@@ -23,6 +23,7 @@ const CONTROLLERS = [
   'namespace-controller',
   'persistent-volume-binder',
   'statefulset-controller',
+  'kube-scheduler',
 ].map((name) => `${SYSTEM}${name}`);
 
 const user = fc.oneof(
@@ -82,3 +83,14 @@ test('the match conditions skip only requests that no lock would refuse', () => 
   const known = new Set(ESSENTIAL_REQUESTS.map(({ id }) => id));
   expect(conditions.filter(({ name }) => !known.has(name))).toEqual([]);
 });
+
+test.each(['system:kube-scheduler', `${SYSTEM}kube-scheduler`])(
+  '%s can choose the node of a PVC while etcd-guard is down',
+  (username) => {
+    const claim = { metadata: { name: 'data' } };
+    const resource = { group: '', version: 'v1', resource: 'persistentvolumeclaims' };
+    const update = { operation: 'UPDATE', resource, userInfo: { username, groups: [] } };
+    const variables = { request: update, oldObject: claim, object: claim };
+    expect(conditions.map(({ expression }) => evaluate(expression, variables))).toContain(false);
+  },
+);

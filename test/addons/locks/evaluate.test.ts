@@ -209,6 +209,7 @@ describe('requests that Kubernetes needs', () => {
     ],
     ['the binding of a PVC', { ...controller('persistent-volume-binder'), resource: 'persistentvolumeclaims' }],
     ['the choice of a node for a PVC', { by: 'system:kube-scheduler', resource: 'persistentvolumeclaims' }],
+    ["that choice by Gardener's scheduler", { ...controller('kube-scheduler'), resource: 'persistentvolumeclaims' }],
     ['a readiness gate', { by: 'system:serviceaccount:etcd-guard:etcd-guard', subresource: 'status' }],
     [
       'the removal of a finalizer',

@@ -191,6 +191,7 @@ describe("a deletion of a member's pod that can't start in time", () => {
     [`${KUBE_SYSTEM}namespace-controller`, undefined],
     [`${KUBE_SYSTEM}pod-garbage-collector`, undefined],
     ['system:kube-scheduler', undefined],
+    [`${KUBE_SYSTEM}kube-scheduler`, undefined],
     [`${KUBE_SYSTEM}cluster-autoscaler`, 5],
   ])('gives %s a retryAfterSeconds of %s', async (user, seconds) => {
     const response = await createBusyReplica({ queue }).review(deleteReview('etcd-1', { user }));

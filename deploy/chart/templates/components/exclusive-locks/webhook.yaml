@@ -89,7 +89,7 @@ webhooks:
           request.operation != 'UPDATE' || request.resource.resource != 'persistentvolumeclaims' ||
           (has(object.metadata.labels) ? object.metadata.labels : {}) != (has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}) ||
           !(request.userInfo.username in ['system:serviceaccount:kube-system:persistent-volume-binder', 'system:kube-controller-manager',
-          'system:kube-scheduler'])
+          'system:kube-scheduler', 'system:serviceaccount:kube-system:kube-scheduler'])
       - name: finalizers
         expression: >-
           request.operation != 'UPDATE' || has(request.subResource) || !has(oldObject.metadata.deletionTimestamp) ||

@@ -46,6 +46,7 @@ spec:
         'system:serviceaccount:kube-system:node-controller',
         'system:serviceaccount:kube-system:device-taint-eviction-controller',
         'system:kube-scheduler',
+        'system:serviceaccount:kube-system:kube-scheduler',
         'system:kube-controller-manager'])
     # The same for operators and autoscalers. You can remove this condition if no EtcdGuard lists
     # group:system:serviceaccounts in spec.policy.handOff. The EtcdGuards from auto-protect and `etcd-guard init` list
