@@ -19,10 +19,8 @@ const USER_VARIABLE = /^(ETCD(?:CTL)?_(?:ROOT_)?)USER(NAME)?(_FILE)?$/;
  * backups.
  */
 export function deriveAuth({ object }: Member, namespaceData: NamespaceData): SpecFragment {
-  const variables = getLongRunningContainers(object.spec ?? {}).flatMap((container) =>
-    listVariables(container, object, namespaceData),
-  );
-  const password = variables.find(({ name }) => PASSWORD_VARIABLE.test(name));
+  const variables = listPodVariables(object, namespaceData);
+  const password = variables.find(isPassword);
   if (password === undefined) return buildFragment();
   if (password.secret === null) {
     return buildIncompleteFragment(
@@ -32,6 +30,15 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
   const { displayName, ...user } = deriveUser(variables.find((variable) => isUserForPassword(password, variable)));
   const note = `user ${displayName}, password from Secret ${password.secret.name}`;
   return buildFragment({ auth: { password: toKeyReference(password.secret), ...user } }, note);
+}
+
+/** True if the pod has a password that an EtcdGuard can't refer to, such as a literal. */
+export function hasPasswordOutsideSecrets({ object }: Member): boolean {
+  return listPodVariables(object, { secrets: null, configMaps: new Map() }).find(isPassword)?.secret === null;
+}
+
+function isPassword({ name }: EnvVariable): boolean {
+  return PASSWORD_VARIABLE.test(name);
 }
 
 /**
@@ -57,6 +64,10 @@ interface EnvVariable {
   readonly value: string;
   /** The Secret key that the value comes from, or null if it is a literal or has another source. */
   readonly secret: KeySource | null;
+}
+
+function listPodVariables(pod: Pod, namespaceData: NamespaceData): readonly EnvVariable[] {
+  return getLongRunningContainers(pod.spec ?? {}).flatMap((container) => listVariables(container, pod, namespaceData));
 }
 
 function listVariables(container: Container, pod: Pod, { secrets }: NamespaceData): readonly EnvVariable[] {

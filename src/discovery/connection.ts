@@ -1,4 +1,5 @@
 import { PASSWORD_LINK } from '../decision/messages/rejected-credentials.ts';
+import { startsStandalone } from '../kubernetes/members/bootstrap.ts';
 import type { Member } from '../kubernetes/members/member.ts';
 import { deriveAuth } from './authentication.ts';
 import { preloadCertificates } from './certificates.ts';
@@ -7,7 +8,6 @@ import type { DiscoveredCluster } from './clusters.ts';
 import { mayBeBehindMesh, MESH_ADVICE, wantsUser } from './diagnosis.ts';
 import type { NamespaceData } from './namespace-data.ts';
 import { mergeFragments, buildFragment, type SpecFragment } from './spec-fragment.ts';
-import { startsStandalone } from './peers.ts';
 import { deriveTlsFromMounts, deriveTls, type TlsFragment } from './tls.ts';
 import { NOT_TESTED, type ConnectionTestResult, type ConnectionTest } from './connection-check.ts';
 

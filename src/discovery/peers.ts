@@ -2,7 +2,7 @@ import { UNKNOWN_VALUE } from '../pods/etcd-config/environment.ts';
 import { getHost, isLoopback, isWildcard } from '../pods/etcd-config/hosts.ts';
 import { nonEmpty } from '../text/json.ts';
 import type { Member } from '../kubernetes/members/member.ts';
-import { startsEtcdDirectly } from '../pods/containers.ts';
+import { listInitialMembers } from '../kubernetes/members/bootstrap.ts';
 
 /** Returns the known host names and IPs at which peers reach this member, in lower case. */
 export function getPeerHosts(member: Member): readonly string[] {
@@ -37,29 +37,9 @@ export function isSameHost(host: string, other: string): boolean {
 }
 
 /** Returns the number of members in `initial-cluster`, including this one. */
-export function countInitialMembers({ settings }: Member): number {
-  return Math.max(1, splitEntries(settings.getValue('initial-cluster') ?? '').length);
+export function countInitialMembers(member: Member): number {
+  return Math.max(1, listInitialMembers(member).length);
 }
-
-/** Splits `initial-cluster`, and skips empty entries as etcd does. */
-function splitEntries(cluster: string): readonly string[] {
-  return cluster.split(',').filter((entry) => entry !== '');
-}
-
-const DISCOVERY_FLAGS = ['discovery', 'discovery-srv', 'discovery-endpoints'];
-
-/** True if the member certainly starts a single-member cluster, because it has no peers configured. */
-export function startsStandalone(member: Member): boolean {
-  const { container, settings } = member;
-  const { getValue, unreadableConfigFile, isPartial } = settings;
-  const areSettingsKnown = unreadableConfigFile === null && !isPartial && startsEtcdDirectly(container);
-  if (!areSettingsKnown || DISCOVERY_FLAGS.some((name) => getValue(name) !== null)) return false;
-  const cluster = getValue('initial-cluster');
-  return cluster === null || ONE_MEMBER.test(splitEntries(cluster).join());
-}
-
-/** Matches a single `NAME=URL`. Either part may contain values that the pod spec does not reveal. */
-const ONE_MEMBER = /^[^,=]+=https?:[^,]+$/;
 
 /**
  * Parses the hosts from `URL,URL` or `NAME=URL,NAME=URL`. Skips unknown, loopback and wildcard

@@ -5,7 +5,7 @@ import { getLongRunningContainers, listContainerStatuses, mayChangeDirectory, ma
 import { guessEtcdOptions } from './etcd-config/options.ts';
 import { getEtcdPaths, getMemberName } from './etcd-config/paths.ts';
 import { onlyIdles } from './idle.ts';
-import { getImageDefaults } from './etcd-config/image-defaults.ts';
+import { getImageDefaults, startsEtcdByImage } from './etcd-config/image-defaults.ts';
 import { hasSignOfEtcd } from './signs.ts';
 import { getMounts, type Mount } from './volumes.ts';
 
@@ -20,6 +20,8 @@ export interface ContainerSnapshot {
   readonly mayHideOptions: boolean;
   /** Set if the container's whole command only waits, so that it starts no etcd. */
   readonly onlyIdles?: true;
+  /** Set if the script of the container's image starts etcd, so that the pod needs no option of etcd. */
+  readonly startsEtcdByImage?: true;
   readonly mounts: readonly Mount[];
 }
 
@@ -127,6 +129,7 @@ export function toContainerSnapshot(container: Container, pod: Pod): ContainerSn
     looksLikeEtcd: hasSignOfEtcd(container),
     mayHideOptions: mayHideOptions(container),
     ...(onlyIdles(container) && { onlyIdles: true }),
+    ...(startsEtcdByImage(container) && { startsEtcdByImage: true }),
     etcd: {
       listenClientUrls: getOption('listen-client-urls'),
       listenPeerUrls: getOption('listen-peer-urls'),

@@ -24,6 +24,8 @@ interface AskedGuard {
 export interface AccessChoice extends AskedGuard {
   /** The answers to the etcd client. There are none if the guard has no access. */
   readonly clientRound: RoundResult;
+  /** The answers of the metrics if they were asked, even if the guard does not use them. */
+  readonly metricsRound?: RoundResult;
   /** The condition MetricsReachable, or null if the guard does not ask etcd by its metrics. */
   readonly condition: ConditionState | null;
   /** Set if the guard has stopped using the metrics, although it has no other way to ask etcd. */
@@ -71,8 +73,8 @@ export class AccessChooser {
     const recentPodCount = this.#countRecentPods(snapshot);
     const resolved = this.#reader.withAccess(withoutMetrics.resolved, { access: 'metrics', recentPodCount });
     const { round, isOwnFault } = await this.#ask(resolved, options);
-    const chosen = { ...unused, resolved, round, condition: buildMetricsCondition(round) };
-    if (stored === null) return isReadyToProtect(chosen) ? chosen : unused;
+    const chosen = { ...unused, resolved, round, metricsRound: round, condition: buildMetricsCondition(round) };
+    if (stored === null) return isReadyToProtect(chosen) ? chosen : { ...unused, metricsRound: round };
     if (!areMetricsSilent(round.answers, resolved.cluster.pods)) return chosen;
     return isOwnFault ? { ...chosen, condition: stored } : this.#awaitEndOfSilence(chosen, unused, snapshot);
   }

@@ -349,7 +349,7 @@ export class StatusReconciler {
     state.unprotectedPodCount = guard.suspended === true ? 0 : (protectionGap?.pods?.length ?? 0);
     onObserved(guard, toClusterMetrics(resolved, roundResult.view, status));
     const trial = this.#advanceTrial(resolved, status.lastCheckTime, protectionGap);
-    await this.#writeStatus(resolved, { status: withMode(status, mode), trial }, choice.clientRound, state);
+    await this.#writeStatus(choice, { status: withMode(status, mode), trial }, state);
     this.#reportEndOfMetrics(choice);
     await this.#writeToPods(resolved, roundResult, state);
   }
@@ -401,14 +401,14 @@ export class StatusReconciler {
 
   /** Writes the status, unless nothing significant has changed. Only the etcd client's answers update the records. */
   async #writeStatus(
-    resolved: ResolvedGuard,
+    choice: AccessChoice,
     { status, trial }: { readonly status: ClusterStatus; readonly trial: TrialRecord | null },
-    clientRound: RoundResult,
     state: GuardState,
   ): Promise<void> {
+    const { resolved } = choice;
     const { api, reader, guards, mayWrite } = this.#context;
     const neighbours = { guards: guards.listInNamespace(resolved.cluster.guard.namespace), api: reader.api };
-    const volumes = await readNextVolumeRecords(resolved, clientRound, neighbours);
+    const volumes = await readNextVolumeRecords(resolved, choice, neighbours);
     const sinceWrittenMs = performance.now() - state.writtenAt;
     const next = buildStatusWrite({
       ...resolved,

@@ -17,9 +17,11 @@ import {
 } from '../kubernetes/guards/volume-records.ts';
 import { toLivePod } from '../kubernetes/members/live-pod.ts';
 import { isJobPod } from '../kubernetes/members/pod-facts.ts';
-import { readClaimOnlyRecords, withoutSpareMarks, withSpareMarks } from './claim-only-records.ts';
+import type { AccessChoice } from './access-choice.ts';
+import { readClaimOnlyRecords, withoutSpareMarks } from './claim-only-records.ts';
 import type { RoundResult } from './cluster-status.ts';
 import { rememberDeletedOwners } from './deleted-owners.ts';
+import { withSpareMarks } from './spare-claims.ts';
 import type { CachedGuard } from './watched-guards.ts';
 
 /** The other guards of the namespace as the watch has them, and an API reader without a cache. */
@@ -31,7 +33,7 @@ interface Neighbours {
 /** Returns what `status.volumes` should be after a round of answers. A failed read drops no record. */
 export async function readNextVolumeRecords(
   { object, snapshot }: ResolvedGuard,
-  round: Pick<RoundResult, 'answers' | 'view'>,
+  { clientRound: round, metricsRound }: Pick<AccessChoice, 'clientRound' | 'metricsRound'>,
   neighbours: Neighbours,
 ): Promise<StoredRecords> {
   const stored = parseVolumeRecords(object);
@@ -47,7 +49,7 @@ export async function readNextVolumeRecords(
   const unanswered = Object.keys(claimOnly).filter((uid) => !(uid in records));
   const handedOver = await readClaimsHandedOver(unanswered, snapshot, neighbours);
   // The claims that another guard has taken over still count for the majority, so a leftover claim can be spare.
-  const all = withSpareMarks({ ...claimOnly, ...records, ...answered }, snapshot);
+  const all = withSpareMarks({ ...claimOnly, ...records, ...answered }, snapshot, (metricsRound ?? round).answers);
   return Object.fromEntries(
     Object.entries(all).filter(([uid]) => !takenOver.includes(uid) && !handedOver.includes(uid)),
   );

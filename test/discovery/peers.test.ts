@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { findClusters } from '../../src/discovery/clusters.ts';
-import { countInitialMembers, startsStandalone } from '../../src/discovery/peers.ts';
+import { countInitialMembers } from '../../src/discovery/peers.ts';
+import { startsStandalone } from '../../src/kubernetes/members/bootstrap.ts';
 import { buildPods } from './pods.ts';
 
 const CLIENTS = '--listen-client-urls=http://0.0.0.0:2379';

@@ -35,7 +35,7 @@ export function describeReason(
   { guard, protectionGap }: Pick<Observation, 'guard' | 'protectionGap'>,
 ): string {
   if (guard.access === 'none' && reason === 'Unverifiable')
-    return "etcd-guard can't check it without credentials, so it would be deleted even if etcd needs it.";
+    return 'etcd-guard has no connection to its etcd, so it would be deleted even if etcd needs it.';
   if (protectionGap !== null && reason === 'Unverifiable')
     return 'etcd-guard is not asked about it, so it would be deleted even if etcd needs it.';
   if (decision === 'allow' && reserved && !terminating)
@@ -97,7 +97,7 @@ function describeOutage(view: Observation['view'], rows: readonly PodRow[]): str
 }
 
 function describeCluster({ guard, failure, view, answers }: Observation, rows: readonly PodRow[]): string {
-  if (guard.access === 'none') return "Its etcd can't be asked without credentials.";
+  if (guard.access === 'none') return 'etcd-guard has no connection to its etcd.';
   if (failure !== null) return `Its etcd can't be asked: ${failure}.`;
   if (view === null) return 'Its etcd was not asked.';
   if (rows.length === 0) return 'No pod matches its selector.';

@@ -4,7 +4,8 @@ import type { Member } from '../../kubernetes/members/member.ts';
 import { getQuorumSize } from '../../decision/cluster-view.ts';
 import { isNamedAfter } from '../../decision/ordinals.ts';
 import type { Pod } from '../../objects/pod.ts';
-import { findClientUrl, listensOnlyLocally } from '../client-url.ts';
+import { hasPasswordOutsideSecrets } from '../authentication.ts';
+import { findClientUrl, listensOnlyLocally, servesTls } from '../client-url.ts';
 import { findMembers } from '../clusters.ts';
 import { getConfigSources, readConfigMaps, type NamespaceData } from '../namespace-data.ts';
 import { listReferencedObjects } from '../spec-fragment.ts';
@@ -57,7 +58,8 @@ export async function discover(
   const [first, ...rest] = findMembers(pods, getConfigSources(namespaceData));
   if (first === undefined) return { reason: 'UnknownConnection', why: CONNECTION_UNKNOWN_MESSAGE };
   const members = [first, ...rest] as const;
-  if (members.some(listensOnlyLocally)) return { reason: 'UnknownConnection', why: LISTENS_LOCALLY_MESSAGE };
+  if (members.some(listensOnlyLocally))
+    return { reason: 'UnknownConnection', why: LISTENS_LOCALLY_MESSAGE, listensOnlyLocally: true };
   if (hasPeersAmong(sources.neighbours, etcd, members)) return { reason: 'SeveralStatefulSets' };
   const discovered = await discoverConnection(
     { name, namespace, members, selector },
@@ -69,7 +71,17 @@ export async function discover(
   }
   if (discovered.obstacle === null) return buildConnection(etcd, discovered, sources.neighbours);
   if (formSeveralClusters(members, discovered.testResult)) return { reason: 'SeveralClusters' };
-  return { reason: 'UnknownConnection', why: describeWithoutSecrets(discovered, membersWithoutSecrets, members) };
+  return {
+    reason: 'UnknownConnection',
+    why: describeWithoutSecrets(discovered, membersWithoutSecrets, members),
+    hasUnknownPassword: lacksOnlyPassword(discovered, members),
+  };
+}
+
+/** True if a guard would work once a user has put the password into a Secret, and named that Secret. */
+function lacksOnlyPassword({ connection, testResult }: DiscoveredConnection, members: readonly Member[]): boolean {
+  if (members.some(servesTls) || connection.spec.tls !== undefined) return false;
+  return members.some(hasPasswordOutsideSecrets) || wantsUser(testResult);
 }
 
 /** True if `--initial-cluster` names another etcd of the namespace, or one of its pods. */
@@ -107,6 +119,9 @@ async function lacksSecrets(
   { readSecrets }: DiscoverySources,
 ): Promise<boolean> {
   if (testResult.kind === 'reached' || testResult.kind === 'separate-clusters') return false;
+  // The right to read Secrets would not lead to such a password.
+  const [first] = membersWithoutSecrets;
+  if (first !== undefined && hasPasswordOutsideSecrets(first)) return false;
   const servesPlainHttp = membersWithoutSecrets.every((member) => findClientUrl(member)?.protocol === 'http:');
   // No Secret helps if a plain connection is closed.
   if (servesPlainHttp && mayBeBehindMesh(membersWithoutSecrets, testResult)) return false;

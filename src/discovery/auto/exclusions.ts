@@ -1,4 +1,3 @@
-import { getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
 import type { AnyObject } from '../../objects/metadata.ts';
 import type { Pod } from '../../objects/pod.ts';
 import { PROTECT_LABEL, type ReconcileResult } from './findings.ts';
@@ -45,9 +44,7 @@ export function isOptedOut({ metadata }: AnyObject): boolean {
 export function isLabelMissing({ name, namespace, autoGuards, userGuards }: NamespaceState): boolean {
   const hasLabel = namespace.metadata.labels?.[PROTECT_LABEL] !== undefined;
   if (hasLabel || SYSTEM_NAMESPACES.has(name)) return false;
-  return [...autoGuards, ...userGuards].some(
-    ({ object }) => !isTerminating(object) && getEtcdAccess(object) !== 'none',
-  );
+  return [...autoGuards, ...userGuards].some(({ object, access }) => !isTerminating(object) && access !== 'none');
 }
 
 /** Returns `LabelRemoved` if the namespace's label is missing, or has a value that no webhook selects. */

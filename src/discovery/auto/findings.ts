@@ -76,8 +76,10 @@ export interface ReconcileResult {
   readonly error?: ApiError;
   /** True if the guard's status names no leader, which new connection settings might fix. */
   readonly hasNoLeader?: boolean;
-  /** For `NeedsSecrets`: true if the pods name no Secret, so that the right to read Secrets would not help. */
+  /** True if only a password is missing, and the pods name no Secret with it. The right to read Secrets would not help. */
   readonly hasUnknownPassword?: boolean;
+  /** For `UnknownConnection`: true if nothing outside of the pods can connect to etcd. */
+  readonly listensOnlyLocally?: boolean;
 }
 
 /** What auto-protect found out about one etcd: whether it is protected, and if not, why. */
@@ -119,8 +121,9 @@ export function buildFindingEvent(finding: Finding): NewEvent | null {
   return { ...event, type: 'Warning', message: `${describeGap(finding)}: ${explanation}` };
 }
 
-function explain({ involvedObject, reason, why = '', hasUnknownPassword }: Finding): string | undefined {
-  if (hasUnknownPassword) return formatCredentialsAdvice(involvedObject);
+function explain({ involvedObject, reason, why = '', hasUnknownPassword, access }: Finding): string | undefined {
+  // That advice edits the EtcdGuard, so there must be one.
+  if (hasUnknownPassword && access !== undefined) return formatCredentialsAdvice(involvedObject);
   return isUnprotected(reason) ? UNPROTECTED_MESSAGES[reason]?.(involvedObject, why) : undefined;
 }
 

@@ -40,8 +40,16 @@ export function isOwnedBy({ metadata }: KubernetesObject, uid: string): boolean 
 
 /** True if all replicas exist and are Ready. */
 export function areAllPodsReady({ pods, replicas }: FoundEtcd): boolean {
-  const ready = pods.filter((pod) => findCondition(pod, 'Ready')?.status === 'True');
-  return pods.length === replicas && ready.length === replicas;
+  return pods.length === replicas && pods.every(isReady);
+}
+
+/** True if more than half of the replicas are Ready. */
+export function areMostPodsReady({ pods, replicas }: FoundEtcd): boolean {
+  return pods.filter(isReady).length >= getQuorumSize(replicas);
+}
+
+function isReady(pod: Pod): boolean {
+  return findCondition(pod, 'Ready')?.status === 'True';
 }
 
 /** True if enough pods have an IP to make up a quorum of the replicas. */

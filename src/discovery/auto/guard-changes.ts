@@ -3,7 +3,7 @@ import { isNamedAfter } from '../../decision/ordinals.ts';
 import type { KubernetesObject } from '../../kubernetes/api/api.ts';
 import { configMapsIn } from '../../kubernetes/api/resources.ts';
 import { hasCredentials } from '../../kubernetes/guards/auto-made.ts';
-import { getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
+import type { GuardAccess } from '../../kubernetes/guards/etcd-access.ts';
 import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
 import type { LabelSelector } from '../../kubernetes/guards/label-selector.ts';
 import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
@@ -24,7 +24,7 @@ import {
 import type { QuorumPolicy } from './quorum-policy.ts';
 
 /** An EtcdGuard that passed validation, both as stored and as parsed. */
-export interface ValidGuard {
+export interface ValidGuard extends GuardAccess {
   readonly object: KubernetesObject;
   readonly guard: EtcdGuard;
 }
@@ -39,10 +39,10 @@ export async function discoverChanges(
   sources: DiscoverySources,
   quorumPolicy: QuorumPolicy,
 ): Promise<DiscoveredFields & { readonly needsSecrets?: boolean }> {
-  const { object, guard } = stored;
+  const { guard, access } = stored;
   const changes = chooseQuorumAndSelector(etcd, guard, quorumPolicy);
   if (changes === null) return {};
-  const isClientFailing = reportsNoLeader(guard) || getEtcdAccess(object) === 'metrics';
+  const isClientFailing = reportsNoLeader(guard) || access === 'metrics';
   // If the selector misses members, that may be why the status names no leader.
   const mayNeedNewConnection = isClientFailing && selectsAllMembers(guard.spec.selector, etcd);
   return mayNeedNewConnection ? { ...changes, ...(await findNewConnection(etcd, stored, sources)) } : changes;

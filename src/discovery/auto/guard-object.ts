@@ -3,6 +3,7 @@ import { z } from 'zod';
 import type { KubernetesObject } from '../../kubernetes/api/api.ts';
 import { AUTO_MADE_LABELS, DISCOVERED_ANNOTATION } from '../../kubernetes/guards/auto-made.ts';
 import { hasDeletionProtection } from '../../kubernetes/guards/deletion-protection.ts';
+import { getDataOnlyCause, type DataOnlyCause } from '../../kubernetes/guards/etcd-access.ts';
 import { guardSpec } from '../../kubernetes/guards/guard-resource-schema.ts';
 import type { LabelSelector } from '../../kubernetes/guards/label-selector.ts';
 import { asRecord, parseJson, type Json } from '../../text/json.ts';
@@ -25,6 +26,8 @@ export interface DiscoveredFields {
   readonly revision?: string | undefined;
   /** The mark that `getEtcdAccess` reads. Like `revision`, it is stored only in the annotation. False removes it. */
   readonly dataOnly?: boolean | undefined;
+  /** It is stored beside the mark, and removed with it. */
+  readonly dataOnlyCause?: DataOnlyCause | undefined;
 }
 
 /** The fields that follow from the etcd, and the one that follows from a flag of etcd-guard. */
@@ -87,7 +90,7 @@ export function isOutdated(guard: KubernetesObject, { revision }: FoundEtcd): bo
 export function buildUpdatePatch(
   guard: KubernetesObject,
   etcd: FoundEtcd | null,
-  { revision, dataOnly, deletionProtection, ...discovered }: WantedFields,
+  { revision, dataOnly, dataOnlyCause, deletionProtection, ...discovered }: WantedFields,
 ) {
   const lastWritten = parseJsonAnnotation(guard, DISCOVERED_ANNOTATION);
   const { selector, members, policy } = rawGuard.parse(guard).spec;
@@ -102,12 +105,14 @@ export function buildUpdatePatch(
   const shutdown = policy['shutdown'] === undefined ? { shutdown: FIXED_POLICY.shutdown } : {};
   const policyChanges = { ...shutdown, ...protection.policy };
   const hasChanges = changes.length > 0 || Object.keys({ ...shutdown, ...protection.written }).length > 0;
-  if (!hasChanges && dataOnly !== false && hasOwners(guard, owners)) return null;
+  const isMarkChanged =
+    dataOnly === false || (dataOnlyCause !== undefined && dataOnlyCause !== getDataOnlyCause(guard));
+  if (!hasChanges && !isMarkChanged && hasOwners(guard, owners)) return null;
   const annotationValue = {
     ...lastWritten,
     ...Object.fromEntries(changes),
     ...protection.written,
-    ...buildNotes({ revision, dataOnly }, etcd),
+    ...buildNotes({ revision, dataOnly, dataOnlyCause }, etcd),
   };
   const patches = changes.map(([key, value]) => [key, buildMergePatch(live[key], value)]);
   const spec = buildSpec(Object.fromEntries(patches));
@@ -127,10 +132,11 @@ export function buildUpdatePatch(
 }
 
 /** Returns the changes to those entries of the annotation that mirror no field of the spec. */
-function buildNotes({ revision, dataOnly }: DiscoveredFields, etcd: FoundEtcd | null) {
+function buildNotes({ revision, dataOnly, dataOnlyCause }: DiscoveredFields, etcd: FoundEtcd | null) {
   return {
     ...(revision && { revision }),
-    ...(dataOnly === false && { dataOnly: undefined }),
+    ...(dataOnlyCause && { dataOnlyCause }),
+    ...(dataOnly === false && { dataOnly: undefined, dataOnlyCause: undefined }),
     ...(etcd?.owner && { owner: etcd.owner.uid }),
   };
 }
@@ -164,8 +170,9 @@ function chooseProtection(policy: Json, lastWritten: Json, isWanted: boolean, is
 
 /** True if auto-protect stored the guard without `policy.handOff`, and nobody has edited its spec since. */
 function lacksHandOff(guard: KubernetesObject, lastWritten: Json): boolean {
+  if (lastWritten['handOff'] !== undefined) return false;
   const live = guardSpec.safeParse(guard.spec).data;
-  if (live === undefined || lastWritten['handOff'] !== undefined) return false;
+  if (live === undefined) return false;
   const { policy, ...spec } = buildSpec(lastWritten);
   // Such a guard may have been stored with either value of `policy.leader`, so neither counts as an edit.
   const { leader, shutdown = FIXED_POLICY.shutdown } = live.policy;

@@ -1,7 +1,7 @@
 import { ApiError, isTransient, orApiError } from '../../kubernetes/api/api.ts';
 import { formatNames } from '../../text/names.ts';
 import { hasCredentials } from '../../kubernetes/guards/auto-made.ts';
-import { findMetricsCondition, getAccessWithoutMetrics, getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
+import { findMetricsCondition } from '../../kubernetes/guards/etcd-access.ts';
 import { listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
 import type { Pod } from '../../objects/pod.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
@@ -11,6 +11,7 @@ import { MIN_FAULT_TOLERANT_SIZE } from '../../decision/cluster-view.ts';
 import { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest } from '../connection-check.ts';
 import type { Backoff } from './backoff.ts';
+import { findDataOnlyCause, isDataOnlyGuardOfUse } from './data-only.ts';
 import { discover, type ChosenConnection, type DiscoverySources } from './discover.ts';
 import { EXCLUSIONS, findExclusion, findNamespaceLabelProblem, isLabelMissing } from './exclusions.ts';
 import {
@@ -41,11 +42,10 @@ import {
   type StoredGuard,
 } from './namespace-state.ts';
 import {
-  areAllPodsReady,
+  areMostPodsReady,
   buildBaseSelector,
   buildGuardSelector,
   getPodsOrTemplate,
-  hasCertainClaims,
   mayHaveQuorum,
   servesMetrics,
   type FoundEtcd,
@@ -105,9 +105,9 @@ async function restoreLabel(state: NamespaceState, context: ReconcileContext): P
 }
 
 /** Such a guard needed no label until a moment ago, so nobody has removed the label. */
-function hasJustBegunWithMetrics({ object, guard }: StoredGuard): boolean {
+function hasJustBegunWithMetrics({ guard, accessWithoutMetrics }: StoredGuard): boolean {
   const condition = findMetricsCondition(guard?.status ?? {});
-  return getAccessWithoutMetrics(object) === 'none' && isRecent(condition?.lastTransitionTime);
+  return accessWithoutMetrics === 'none' && isRecent(condition?.lastTransitionTime);
 }
 
 const RECENT_MS = 30_000;
@@ -203,18 +203,18 @@ class Reconciliation {
 
   /** Says that data is kept only once PVCs are recorded, because the API server may reject the records. */
   #describeGuard(etcd: FoundEtcd): Pick<Finding, 'access' | 'keepsOnlyData'> {
-    const { object, guard } = this.#findAutoGuard(etcd) ?? {};
-    if (object === undefined || guard === undefined) return {};
-    const access = getEtcdAccess(object);
+    const stored = this.#findAutoGuard(etcd);
+    if (stored?.guard === undefined) return {};
+    const { object, access } = stored;
     const keepsData = !this.#context.isAuditing && listProtectedClaims(object).length > 0;
-    const keepsOnlyData = keepsData && !isInForce({ object, guard });
+    const keepsOnlyData = keepsData && !isInForce(stored);
     return { ...(access !== 'client' && { access }), ...(keepsOnlyData && { keepsOnlyData }) };
   }
 
   /** Returns the state of an etcd whose namespace has too many pods or Secrets to read. Its guard is not changed. */
   async #getStateInLargeNamespace(etcd: FoundEtcd, error: ApiError): Promise<ReconcileResult | null> {
     const autoGuard = this.#findAutoGuard(etcd);
-    if (autoGuard === undefined || getEtcdAccess(autoGuard.object) === 'none') {
+    if (autoGuard === undefined || autoGuard.access === 'none') {
       const pods = getPodsOrTemplate(etcd);
       const needsGuard = await this.#needsGuard({ pods, replicas: etcd.replicas });
       return needsGuard ? { reason: 'NamespaceTooLarge', why: error.message, error } : null;
@@ -225,8 +225,7 @@ class Reconciliation {
     // etcd is paused, and that list may be missing here.
     const isScaledToZero = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
     const result =
-      findNamespaceLabelProblem(this.#state) ??
-      getGuardState(isScaledToZero, { object: autoGuard.object, guard: autoGuard.guard }, { kind: 'incomplete' });
+      findNamespaceLabelProblem(this.#state) ?? getGuardState(isScaledToZero, autoGuard, { kind: 'incomplete' });
     return { ...result, error };
   }
 
@@ -259,10 +258,10 @@ class Reconciliation {
   }
 
   /**
-   * An etcd gets its guard once a quorum answers, or once all pods are Ready. Until then its problems may be passing.
+   * An etcd gets its guard once a quorum answers, or once most pods are Ready. Until then its problems may be passing.
    */
   async #discoverNewEtcd(etcd: FoundEtcd): Promise<ChosenConnection | ReconcileResult> {
-    if (areAllPodsReady(etcd)) return this.#discover(etcd);
+    if (areMostPodsReady(etcd)) return this.#discover(etcd);
     const result = mayHaveQuorum(etcd) ? await this.#discover(etcd) : null;
     return result !== null && 'voters' in result && result.voters !== null ? result : { reason: 'NotReady' };
   }
@@ -284,9 +283,11 @@ class Reconciliation {
     const connection = await this.#discoverNewEtcd(etcd);
     if (!('reason' in connection)) return this.#writeNewGuard(etcd, withQuorumPolicy(etcd, connection));
     const selector = buildGuardSelector(etcd);
-    const isOfUse = (this.#context.deletionProtection && hasCertainClaims(etcd)) || servesMetrics(etcd);
-    if (connection.reason !== 'NeedsSecrets' || !isOfUse || selector === null) return connection;
-    return this.#writeNewGuard(etcd, withQuorumPolicy(etcd, { fields: { selector, dataOnly: true }, voters: null }));
+    const dataOnlyCause = findDataOnlyCause(etcd, connection);
+    if (selector === null || dataOnlyCause === null) return connection;
+    if (!isDataOnlyGuardOfUse(etcd, dataOnlyCause, this.#context.deletionProtection)) return connection;
+    const fields = { selector, dataOnly: true, dataOnlyCause };
+    return this.#writeNewGuard(etcd, withQuorumPolicy(etcd, { fields, voters: null }));
   }
 
   async #writeNewGuard(etcd: FoundEtcd, fields: DiscoveredFields): Promise<ReconcileResult> {
@@ -312,15 +313,21 @@ class Reconciliation {
       const error = update && (await orApiError(this.#writer.patch(object, update)));
       return error instanceof ApiError ? toCreateFailure(error) : { reason: 'Pending' };
     }
-    if (getEtcdAccess(object) === 'metrics') {
+    const dataOnlyCause = findDataOnlyCause(etcd, connection) ?? undefined;
+    if (stored.access === 'metrics') {
       const state = findNamespaceLabelProblem(this.#state) ?? getGuardState(etcd.replicas === 0, stored, takeover);
-      return this.#patchGuard(etcd, stored, chooseQuorumAndSelector(etcd, guard, quorumPolicy) ?? {}, state);
+      return this.#patchGuard(
+        etcd,
+        stored,
+        { ...chooseQuorumAndSelector(etcd, guard, quorumPolicy), dataOnlyCause },
+        state,
+      );
     }
     // The first status shows whether the metrics answer. The wait for it ends, because the API server may reject it.
     const isUntried = guard.status.observedGeneration === undefined && isRecent(object.metadata.creationTimestamp);
     const result: ReconcileResult =
       isUntried && servesMetrics(etcd) ? { reason: 'Pending', hasNoLeader: true } : connection;
-    return this.#patchGuard(etcd, stored, { selector: chooseSelector(etcd, guard) }, result);
+    return this.#patchGuard(etcd, stored, { selector: chooseSelector(etcd, guard), dataOnlyCause }, result);
   }
 
   /** Returns a connection only once the namespace has the label that a connected guard needs. */
@@ -334,16 +341,12 @@ class Reconciliation {
     return error instanceof ApiError ? toCreateFailure(error) : connection;
   }
 
-  async #updateGuard(
-    etcd: FoundEtcd,
-    { object, guard }: StoredGuard,
-    takeover: Takeover,
-  ): Promise<ReconcileResult | null> {
+  async #updateGuard(etcd: FoundEtcd, stored: StoredGuard, takeover: Takeover): Promise<ReconcileResult | null> {
     this.#context.backoff.recordPresent(etcd.object.metadata.uid);
     // `guard` is undefined if a user's edit has made the EtcdGuard's spec invalid. Its status already reports that.
-    if (guard === undefined) return null;
-    const stored = { object, guard };
-    if (getAccessWithoutMetrics(object) === 'none') return this.#updateGuardWithoutClient(etcd, stored, takeover);
+    if (stored.guard === undefined) return null;
+    const { guard, access, accessWithoutMetrics } = stored;
+    if (accessWithoutMetrics === 'none') return this.#updateGuardWithoutClient(etcd, stored, takeover);
     const namespaceLabelProblem = findNamespaceLabelProblem(this.#state);
     const state = namespaceLabelProblem ?? getGuardState(etcd.replicas === 0, stored, takeover);
     const { quorumPolicy } = this.#context;
@@ -351,7 +354,7 @@ class Reconciliation {
     const { needsSecrets, ...changes } =
       namespaceLabelProblem === null ? await discoverChanges(etcd, stored, this.#sources, quorumPolicy) : {};
     // etcd may ask for a user although its pods show no password.
-    const isLockedOut = needsSecrets || (getEtcdAccess(object) === 'metrics' && !hasCredentials(guard));
+    const isLockedOut = needsSecrets || (access === 'metrics' && !hasCredentials(guard));
     const result: ReconcileResult =
       isLockedOut && guard.hasSeenQuorum
         ? { reason: 'NeedsSecrets', hasUnknownPassword: needsSecrets === undefined }
@@ -403,8 +406,8 @@ function getGuardState(isScaledToZero: boolean, stored: ValidGuard, takeover: Ta
 }
 
 /** True if the guard checks the deletions of its pods. */
-function isInForce({ object, guard }: ValidGuard): boolean {
-  return guard.hasSeenQuorum || getEtcdAccess(object) === 'metrics';
+function isInForce({ guard, access }: ValidGuard): boolean {
+  return guard.hasSeenQuorum || access === 'metrics';
 }
 
 /** Returns the state of an etcd whose guard could not be created. Throws on a conflict with another writer. */

@@ -49,7 +49,9 @@ export function getClaimNames(pod: PodSnapshot, memberPort: number): readonly st
 /** Returns the claims with the pod's data, if its spec shows both that it runs etcd and where the data is. */
 export function listCertainClaims(pod: PodSnapshot, memberPort: number): readonly string[] {
   // TiKV's PD has etcd's ports and its --initial-cluster, but not --listen-client-urls.
-  const runsEtcd = getEtcdContainers(pod, memberPort).every(({ etcd }) => etcd.listenClientUrls !== null);
+  const runsEtcd = getEtcdContainers(pod, memberPort).every(
+    ({ etcd, startsEtcdByImage }) => etcd.listenClientUrls !== null || startsEtcdByImage,
+  );
   return runsEtcd && getDataRetention(pod, memberPort).kind === 'retained' ? getClaimNames(pod, memberPort) : [];
 }
 

@@ -6,6 +6,7 @@ import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import type { Stored } from '../api/api.ts';
 import { isJobPod } from './pod-facts.ts';
+import { startsEtcdByImage } from '../../pods/etcd-config/image-defaults.ts';
 import { guessEtcdSettings, type ConfigSources, type EtcdSettings } from '../../pods/etcd-config/settings.ts';
 
 /** An etcd member, as recognised from the spec of its pod. */
@@ -19,8 +20,8 @@ export interface Member {
   /** The pod's owner, such as `StatefulSet/etcd`, or null if it has none. */
   readonly owner: string | null;
   /**
-   * True if the container has settings that only members have. False if membership was guessed from its command,
-   * image, ports and labels.
+   * True if the container has settings that only members have, or an image whose script starts one. False if
+   * membership was guessed from its command, image, ports and labels.
    */
   readonly isCertainlyMember: boolean;
 }
@@ -91,6 +92,7 @@ const SERVER_OPTIONS = ['listen-client-urls', 'initial-advertise-peer-urls', 'li
 function isServer(container: Container, { getValue, unreadableConfigFile }: EtcdSettings): boolean {
   return (
     SERVER_OPTIONS.some((name) => getValue(name) !== null) ||
+    startsEtcdByImage(container) ||
     (unreadableConfigFile !== null && startsEtcdDirectly(container))
   );
 }

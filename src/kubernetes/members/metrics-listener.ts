@@ -1,6 +1,7 @@
 import type { Container, Pod } from '../../objects/pod.ts';
 import { getLongRunningContainers } from '../../pods/containers.ts';
 import { getHost, isLoopback } from '../../pods/etcd-config/hosts.ts';
+import { withImageClientUrls } from '../../pods/etcd-config/image-defaults.ts';
 import { guessEtcdOptions } from '../../pods/etcd-config/options.ts';
 import { formatAddress } from '../../webhook/server/listen.ts';
 import { getEtcdContainers } from './data-retention.ts';
@@ -31,7 +32,7 @@ export function findMetricsAddress(pod: LivePod): string | null {
 
 /** The client port comes first, because a NetworkPolicy is likelier to admit it. */
 function listPorts(container: Container, pod: Pod): readonly number[] {
-  const { getValue } = guessEtcdOptions(container, pod);
+  const { getValue } = withImageClientUrls(guessEtcdOptions(container, pod), container);
   const metricsUrls = getValue('listen-metrics-urls');
   const ofUrls = [getValue('listen-client-http-urls') ?? getValue('listen-client-urls'), metricsUrls]
     .flatMap((urls) => urls?.split(',') ?? [])

@@ -1,5 +1,6 @@
 import type { Container } from '../../objects/pod.ts';
 import { mayChangeDirectory } from '../containers.ts';
+import type { OptionLookup } from './options.ts';
 
 /** The defaults of an etcd image, which apply unless the pod overrides them. Null means unknown. */
 export interface ImageDefaults {
@@ -7,6 +8,8 @@ export interface ImageDefaults {
   readonly dataDir: string | null;
   /** Set if the entrypoint runs `member add` itself when the member starts without data. */
   readonly addsMember?: true;
+  /** Set if the image starts etcd with these URLs, although the pod has no option of etcd. */
+  readonly listenClientUrls?: string;
 }
 
 const UNKNOWN_DEFAULTS: ImageDefaults = { workingDir: null, dataDir: null };
@@ -16,7 +19,12 @@ const BITNAMI_DEFAULTS: ImageDefaults = {
   workingDir: '/opt/bitnami/etcd',
   dataDir: '/bitnami/etcd/data',
   addsMember: true,
+  listenClientUrls: 'http://0.0.0.0:2379',
 };
+
+/** Bitnami's entrypoint uses these config files if they exist. The variables name another, or make it write one. */
+export const IMAGE_CONFIG_FILES = ['/opt/bitnami/etcd/conf/etcd.yaml', '/opt/bitnami/etcd/conf/etcd.conf.yml'];
+export const IMAGE_CONFIG_VARIABLE = /^ETCD_(CFG_|CONF_(FILE|DIR)$)/;
 
 /** Matches the official etcd image, also when a mirror has flattened its path into one name. */
 const OFFICIAL_IMAGE = /(^|\/)([\w-]*(coreos|etcd-development)-)?etcd$/;
@@ -28,6 +36,30 @@ export function getImageDefaults(container: Container): ImageDefaults {
   if (mayChangeDirectory(container)) return UNKNOWN_DEFAULTS;
   if (isBitnami(repository, tag)) return command.length === 0 ? BITNAMI_DEFAULTS : UNKNOWN_DEFAULTS;
   return OFFICIAL_IMAGE.test(repository) ? { workingDir: getWorkingDir(tag), dataDir: null } : UNKNOWN_DEFAULTS;
+}
+
+/** True if the image's own script starts etcd. With another program as its argument, the entrypoint runs that instead. */
+export function startsEtcdByImage(container: Container): boolean {
+  const { args: [program = 'run.sh'] = [] } = container;
+  return getImageDefaults(container).listenClientUrls !== undefined && /(^|\/)run\.sh$/.test(program);
+}
+
+/** Adds the client URLs of the image to the options, unless the container may get others in a way that it doesn't show. */
+export function withImageClientUrls<Options extends OptionLookup>(options: Options, container: Container): Options {
+  if (!startsEtcdByImage(container) || options.getValue('config-file') !== null || mayConfigureImage(container))
+    return options;
+  const { listenClientUrls = null } = getImageDefaults(container);
+  const getValue = (name: string) =>
+    options.getValue(name) ?? (name === 'listen-client-urls' ? listenClientUrls : null);
+  return { ...options, getValue };
+}
+
+function mayConfigureImage({ env = [], envFrom = [], volumeMounts = [] }: Container): boolean {
+  return (
+    envFrom.length > 0 ||
+    env.some(({ name }) => IMAGE_CONFIG_VARIABLE.test(name)) ||
+    volumeMounts.some(({ mountPath }) => IMAGE_CONFIG_FILES.some((file) => file.startsWith(mountPath)))
+  );
 }
 
 function parseImage(image: string): { repository: string; tag: string } {

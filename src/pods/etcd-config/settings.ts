@@ -5,6 +5,7 @@ import { listVolumeSources, findMountedKey } from '../mounted-file.ts';
 import { getMounts } from '../volumes.ts';
 import { guessConfigFile, recognizeConfigFile } from './config-file.ts';
 import { escapeDollars, UNKNOWN_VALUE } from './environment.ts';
+import { withImageClientUrls } from './image-defaults.ts';
 import { guessEtcdOptions, NO_OPTIONS, type OptionLookup } from './options.ts';
 import { stripComments } from './shell/comments.ts';
 
@@ -32,10 +33,11 @@ export function guessEtcdSettings(container: Container, pod: Pod, configMaps: Co
   const settings = { ...guessEtcdOptions(inlined, pod), unreadableConfigFile: null, isPartial };
   const path = settings.getValue('config-file');
   const hasMemberOptions = ['listen-client-urls', 'initial-cluster'].some((name) => settings.getValue(name) !== null);
-  if (path === null && hasMemberOptions) return settings;
+  if (path === null && hasMemberOptions) return withImageClientUrls(settings, inlined);
   const file = findConfigFile(path, { container, pod, configMaps });
   if (file !== null) return { ...file, unreadableConfigFile: null, isPartial: false };
-  return path === null ? settings : { ...NO_OPTIONS, unreadableConfigFile: formatPath(path), isPartial: false };
+  if (path === null) return withImageClientUrls(settings, inlined);
+  return { ...NO_OPTIONS, unreadableConfigFile: formatPath(path), isPartial: false };
 }
 
 /** The maximum number of files that are parsed in search of the config file. */

@@ -260,7 +260,7 @@ describe('a new etcd', () => {
         container: { env: [{ ...password, valueFrom: { secretKeyRef } }] },
       },
     ],
-    ['UnknownConnection', { container: { env: [{ ...password, value: 'written out' }] } }],
+    ['UnknownConnection', { args: SELF_SIGNED, container: { env: [{ ...password, value: 'written out' }] } }],
     ['UnknownConnection', { args: ['--listen-client-urls=http://127.0.0.1:2379'] }],
     ['NameTaken', {}, guardObject({ spec: { selector: { matchLabels: { app: 'other' } } } })],
     [
@@ -342,7 +342,8 @@ describe('a new etcd', () => {
     async (_, options, reason, namesMesh) => {
       trial = async () => ({ kind: 'settings-rejected', causes: [{ kind: 'ClosedAtOnce' }], message: 'closed' });
       install(options);
-      await advanceSeconds();
+      // The Event waits for the first status, which shows whether the metrics answer.
+      await advanceSeconds(90);
       expect(listEventReasons()).toEqual([reason]);
       expect(events[0]?.message.includes('platforms.md#service-meshes')).toBe(namesMesh);
     },

@@ -50,10 +50,14 @@ async function addUserGuard(site: LockedEtcd): Promise<void> {
   await site.settle();
 }
 
-async function startBlocked(): Promise<LockedEtcd> {
-  const site = new LockedEtcd();
-  site.install({ container: { env: [] } });
+function installBlocked(site: LockedEtcd, replicas: number): void {
+  site.install({ replicas, container: { env: [] } });
   for (const member of site.etcd.members) member.reach = 'hangs';
+}
+
+async function startBlocked(replicas = 3): Promise<LockedEtcd> {
+  const site = new LockedEtcd();
+  installBlocked(site, replicas);
   await site.settle();
   return site;
 }
@@ -331,6 +335,16 @@ describe('an etcd whose port is blocked', () => {
     expect(site.describeRecords()).toBe('0 answered, 1 answered');
   });
 
+  test('gets the PVCs of new members recorded after the manifests of init were applied', async () => {
+    const site = await startBlocked(1);
+    applyOver(site, { selector: { matchLabels: { app: 'etcd' } } });
+    await site.settle();
+    expect(site.guard).not.toHaveProperty(['metadata', 'labels', 'etcd-guard.io/made-by']);
+    installBlocked(site, 3);
+    await site.settle();
+    expect(site.describeRecords()).toBe(ALL_KEPT);
+  });
+
   test("gets no records from a user's EtcdGuard", async () => {
     const site = new LockedEtcd();
     site.api.put(guardObject({ spec: LOGIN }));
@@ -379,12 +393,13 @@ describe('a recorded PVC', () => {
     expect(site.describeRecords()).toBe(ALL_KEPT);
   });
 
-  test('is forgotten when it is gone, and its successor is recorded only once the pod is Ready', async () => {
+  test('is forgotten when it is gone, and its successor is spare until the pod is Ready', async () => {
     const site = await start();
     site.setReady('etcd-2', false);
     site.api.merge(PVC, 'data-etcd-2', { metadata: { uid: 'next' } });
     await site.settle();
-    expect(site.describeRecords()).toBe('0 kept, 1 kept');
+    expect(site.guard).not.toHaveProperty(['status', 'volumes', 'uid-of-data-etcd-2']);
+    expect(site.guard).toHaveProperty('status.volumes.next.spare', true);
     site.setReady('etcd-2', true);
     await site.settle(3_000);
     expect(site.guard).toHaveProperty('status.volumes.next', { pod: 'etcd-2', claim: 'data-etcd-2' });

@@ -18,7 +18,7 @@ import { CONTEXT, ignore } from '../../faults/guarded-stateful-set.ts';
 export const PROTECT = 'etcd-guard.io/protect';
 export const LISTENS = '--listen-client-urls=http://0.0.0.0:2379';
 export const DATA_DIR = '--data-dir=/data/etcd';
-const PASSWORD = { name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name: 'root', key: 'password' } } };
+export const PASSWORD = { name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name: 'root', key: 'password' } } };
 /** Long enough for a periodic reconcile of the status, and for what follows from it. */
 const SETTLE_MS = 40_000;
 

@@ -2,7 +2,7 @@ import { listCandidates, readOption, toGuess, toReading, type Reading } from '..
 import { guessConfigFile, parseConfigFile } from '../config-file.ts';
 import { readDirectoryOptions, type PerDirectory } from '../directory-options.ts';
 import { isHidden } from '../environment.ts';
-import { getImageDefaults } from '../image-defaults.ts';
+import { getImageDefaults, IMAGE_CONFIG_FILES, IMAGE_CONFIG_VARIABLE } from '../image-defaults.ts';
 import { toContainer, type InspectedContainer } from './container.ts';
 import { findStatedFlag } from './options.ts';
 import { readStartScripts } from './scripts.ts';
@@ -32,10 +32,6 @@ function readStated(inspected: InspectedContainer, name: string): Reading | null
   const value = findStatedFlag(inspected, name);
   return value === null ? null : toReading([value]);
 }
-
-/** Bitnami's entrypoint uses these config files if they exist. The variables name another, or make it write one. */
-const IMAGE_CONFIG_FILES = ['/opt/bitnami/etcd/conf/etcd.yaml', '/opt/bitnami/etcd/conf/etcd.conf.yml'];
-const IMAGE_CONFIG_VARIABLE = /^ETCD_(CFG_|CONF_(FILE|DIR)$)/;
 
 /** Adds the data directory that the image's entrypoint would set, unless a config file may name another. */
 async function withImageDefault(inspected: InspectedContainer): Promise<InspectedContainer> {
