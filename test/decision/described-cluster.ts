@@ -251,6 +251,7 @@ function buildPolicy(words: Words): Policy {
     exempt: words.items('exempt').map(formatItem),
     quorum: words.choice('quorum', ['Enforce', 'Warn']),
     unknown: words.choice('unknown', ['Deny', 'Allow', 'AllowUntilSeen']),
+    ...(words.has('disposable') && { deletionProtection: false }),
     maxRaftLag: Number(words.text('maxLag') ?? '1000'),
   };
 }

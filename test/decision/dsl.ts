@@ -66,6 +66,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   handOff: 'policy.handOff',
   exempt: 'policy.exempt',
   quorum: 'policy.quorum',
+  disposable: 'policy.deletionProtection is false',
   unknown: 'policy.unknown',
   expected: 'how many voters are expected, where the cluster has lost some',
   maxLag: 'policy.maxRaftLag',
