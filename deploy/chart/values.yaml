@@ -37,7 +37,7 @@ imagePullSecrets: []
 # Number of replicas. While no replica responds, `failurePolicy` decides what happens to deletions.
 replicaCount: 2
 
-# Resource requests and limits. The Node.js heap size follows the memory limit.
+# Resource requests and limits. The Node.js heap size follows the memory limit. `null` removes a request or a limit.
 resources:
   limits:
     memory: 384Mi

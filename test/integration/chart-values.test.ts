@@ -109,10 +109,13 @@ describe('the value networkPolicy.metricsFrom', () => {
 describe('the value affinity', () => {
   const AFFINITY = 'spec.template.spec.affinity';
 
-  test.each([null, { nodeAffinity: {} }])('%j keeps the default anti-affinity', async (affinity) => {
-    const { pod } = workload(await renderDeployment({ affinity }));
-    expect(pod.affinity).toHaveProperty('podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution.length', 2);
-  });
+  test.each([null, { nodeAffinity: {} }, { podAntiAffinity: null }])(
+    '%j keeps the default anti-affinity',
+    async (affinity) => {
+      const { pod } = workload(await renderDeployment({ affinity }));
+      expect(pod.affinity).toHaveProperty('podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution.length', 2);
+    },
+  );
 
   test.each([{}, { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'rack' }] }])(
     'with the podAntiAffinity %j replaces it',
@@ -155,6 +158,7 @@ test("commonLabels and podAnnotations replace the chart's own keys, instead of r
 describe('null', () => {
   test.each([
     'failurePolicy',
+    'replicaCount',
     'autoProtect',
     'autoProtect.enabled',
     'autoProtect.deletionProtection',
@@ -181,6 +185,7 @@ describe('null', () => {
       terminationGracePeriodSeconds: null,
       hostUsers: null,
       automountServiceAccountToken: null,
+      resources: { limits: { cpu: null } },
       webhook: { etcdOnly: null },
       autoProtect: { secrets: null },
     };

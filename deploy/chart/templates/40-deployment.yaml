@@ -1,4 +1,4 @@
-{{- $affinity := .Values.affinity | default dict }}
+{{- $affinity := include "etcd-guard.withoutNulls" .Values.affinity | fromYaml }}
 {{- $isHostNetwork := .Values.hostNetwork.enabled }}
 {{- $port := $isHostNetwork | ternary .Values.hostNetwork.port .Values.webhook.port }}
 {{- $metricsPort := $isHostNetwork | ternary .Values.hostNetwork.metricsPort 8080 }}
@@ -231,7 +231,7 @@ spec:
           # need. On a busy node a replica gets only the requested CPU, and must still answer a drain's evictions in
           # time. A CPU limit would only delay responses.
           resources:
-            {{- toYaml .Values.resources | nindent 12 }}
+            {{- include "etcd-guard.withoutNulls" .Values.resources | nindent 12 }}
           securityContext:
             {{- include "etcd-guard.merged" (list . "etcd-guard.containerSecurityContext" .Values.containerSecurityContext) | nindent 12 }}
           {{- if or $hasVolumes .Values.extraVolumeMounts }}

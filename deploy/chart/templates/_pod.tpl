@@ -13,6 +13,22 @@
 {{- toYaml $merged }}
 {{- end }}
 
+{{- /*
+A map without its null entries, at any depth. Helm removes only those that values.yaml has a default for, and Kubernetes
+reads a quantity of null as 0.
+*/}}
+{{- define "etcd-guard.withoutNulls" -}}
+{{- $kept := dict }}
+{{- range $key, $value := . }}
+{{- if kindIs "map" $value }}
+{{- $_ := set $kept $key (include "etcd-guard.withoutNulls" $value | fromYaml) }}
+{{- else if not (kindIs "invalid" $value) }}
+{{- $_ := set $kept $key $value }}
+{{- end }}
+{{- end }}
+{{- toYaml $kept }}
+{{- end }}
+
 {{- define "etcd-guard.strategy" -}}
 type: RollingUpdate
 rollingUpdate:
