@@ -192,11 +192,9 @@ serviceAnnotations: {}
 serviceAccountAnnotations: {}
 
 monitoring:
-  # Creates a PodMonitor that scrapes every replica, ready or not, and the alerts, for the Prometheus operator.
+  # Creates a PodMonitor that scrapes every replica, ready or not, and the alerts, for the Prometheus operator. The
+  # scrape job is named `quorum-guard`.
   enabled: false
-  # Renames the scrape job to `quorum-guard`, so that etcd's standard alerts, as in kube-prometheus-stack, don't take
-  # etcd-guard's replicas for etcd members.
-  renameJob: false
 
 clientCertificate:
   # Accepts admission requests only from API servers that present a client certificate.

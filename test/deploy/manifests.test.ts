@@ -192,8 +192,6 @@ describe('the objects that refer to etcd-guard', () => {
 
   test('include a PodMonitor with fields that the Prometheus operator knows', () => {
     const schema = z.strictObject({
-      // Alerts ask for the job of this name; a label that a pod lacks would be the monitor's own name.
-      jobLabel: z.enum(Object.keys(guard.spec.template.metadata.labels)),
       selector: z.strictObject({ matchLabels: z.record(z.string(), z.string()) }),
       podMetricsEndpoints: z.tuple([
         z.strictObject({
@@ -201,6 +199,9 @@ describe('the objects that refer to etcd-guard', () => {
           path: z.literal('/metrics'),
           interval: z.string().regex(/^\d+s$/),
           honorLabels: z.literal(true),
+          relabelings: z.array(
+            z.strictObject({ action: z.string(), targetLabel: z.string(), replacement: z.string() }),
+          ),
         }),
       ]),
     });

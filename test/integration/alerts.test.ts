@@ -154,7 +154,7 @@ function withoutDiscovery(config: string): string {
   const schema = z.looseObject({
     scrape_configs: z.tuple([
       z.looseObject({
-        job_name: z.literal('etcd-guard'),
+        job_name: z.literal('quorum-guard'),
         honor_labels: z.literal(true),
         kubernetes_sd_configs: z.tuple([
           z.strictObject({

@@ -31,7 +31,6 @@ const VALUES: Readonly<Record<string, string>> = {
   injection: 'injection.enabled=true',
   'metrics-auth': 'metricsAuth.enabled=true',
   monitoring: 'monitoring.enabled=true',
-  'monitoring-rename-job': 'monitoring.renameJob=true',
   'no-auto-protect': 'autoProtect.enabled=false',
   'no-deletion-protection': 'autoProtect.deletionProtection=false',
   'no-etcd-only': 'webhook.etcdOnly=false',

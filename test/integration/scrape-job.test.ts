@@ -34,29 +34,26 @@ beforeAll(async () => {
 
 afterAll(() => guard.stop());
 
-async function renderChart(...settings: readonly string[]): Promise<readonly Manifest[]> {
-  const args = ['template', join(ROOT, CHART), '--set', ['monitoring.enabled=true', ...settings].join()];
+async function renderChart(): Promise<readonly Manifest[]> {
+  const args = ['template', join(ROOT, CHART), '--set', 'monitoring.enabled=true'];
   return parseObjects((await execa(await findHelmBinary(), args, { env: { KUBECONFIG: '/dev/null' } })).stdout);
 }
 
-async function renderComponents(...names: readonly string[]): Promise<readonly Manifest[]> {
-  const components = ['monitoring', ...names].map((name) => `webhook/components/${name}`);
-  return renderTogether(await findCurrentKubectl(), ['webhook'], components);
+async function renderComponent(): Promise<readonly Manifest[]> {
+  return renderTogether(await findCurrentKubectl(), ['webhook'], ['webhook/components/monitoring']);
 }
 
 const relabelingSchema = z.strictObject({ action: z.string(), targetLabel: z.string(), replacement: z.string() });
 const monitorSchema = z.object({
-  jobLabel: z.string(),
-  selector: z.object({ matchLabels: z.record(z.string(), z.string()) }),
   podMetricsEndpoints: z.tuple([z.object({ relabelings: z.array(relabelingSchema).default([]) })]),
 });
 
-/** Names the job as the Prometheus operator does: by the pod label in `jobLabel`, and then by the relabelings. */
+/** Names the job as the Prometheus operator does: by the PodMonitor's namespace and name, and then by the relabelings. */
 function toScrapeJob(objects: readonly Manifest[]): object {
-  const { jobLabel, selector, podMetricsEndpoints } = monitorSchema.parse(findOnly(objects, 'PodMonitor').spec);
-  const [{ relabelings }] = podMetricsEndpoints;
+  const { metadata, spec } = findOnly(objects, 'PodMonitor');
+  const [{ relabelings }] = monitorSchema.parse(spec).podMetricsEndpoints;
   return {
-    job_name: selector.matchLabels[jobLabel],
+    job_name: `${metadata.namespace}/${metadata.name}`,
     relabel_configs: relabelings.map(({ targetLabel, ...rest }) => ({ ...rest, target_label: targetLabel })),
   };
 }
@@ -71,25 +68,14 @@ async function scrape(job: object): Promise<Prometheus> {
 }
 
 test.each([
-  ['by default', ['etcd-guard'], async () => toScrapeJob(await renderChart())],
-  ['with monitoring.renameJob', [], async () => toScrapeJob(await renderChart('monitoring.renameJob=true'))],
-  ['with the job name from the docs', [], async () => ({ job_name: /`job_name: (\S+)`/.exec(PAGE)?.[1] })],
+  ['with the chart', [], async () => toScrapeJob(await renderChart())],
+  ['with the component', [], async () => toScrapeJob(await renderComponent())],
+  ['with the scrape job from the docs', [], async () => ({ job_name: /- job_name: (\S+)/.exec(PAGE)?.[1] })],
+  ['with the job name etcd-guard', ['etcd-guard'], async () => ({ job_name: 'etcd-guard' })],
 ])("%s, an alert about etcd fires for the jobs %j, and etcd-guard's own queries work", async (_, jobs, buildJob) => {
   const prometheus = await scrape(await buildJob());
   const ownQueries = [...alerts.map(({ expr }) => expr), ...listQueries()].filter((query) => /\bjob=/.test(query));
   expect(ownQueries).not.toEqual([]);
   for (const query of ownQueries) await prometheus.waitFor(query, (samples) => samples.length === 1);
   expect((await prometheus.query(NO_MAJORITY_IS_UP)).map(({ labels }) => labels['job'])).toEqual(jobs);
-});
-
-test.each([
-  [[], []],
-  [
-    ['metricsAuth.enabled=true', 'mode=audit'],
-    ['metrics-auth', 'audit-mode'],
-  ],
-])('the component renames the job as the chart does, with the other values %j', async (settings, components) => {
-  const chart = await renderChart('monitoring.renameJob=true', ...settings);
-  const kustomized = await renderComponents('monitoring-rename-job', ...components);
-  expect(findOnly(kustomized, 'PodMonitor').spec).toEqual(findOnly(chart, 'PodMonitor').spec);
 });

@@ -11,8 +11,6 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-guard
 spec:
-  # Names the job etcd-guard, as the alerts expect.
-  jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:
       app.kubernetes.io/name: etcd-guard
@@ -22,3 +20,8 @@ spec:
       interval: 15s
       # Otherwise Prometheus renames the metrics' label "namespace", because the target has a label with the same name.
       honorLabels: true
+      # etcd's standard alerts, as in kube-prometheus-stack, take each job with "etcd" in its name for etcd.
+      relabelings:
+        - action: replace
+          targetLabel: job
+          replacement: quorum-guard

@@ -12,8 +12,6 @@ metadata:
     {{- include "etcd-guard.labels" . | nindent 4 }}
   {{- include "etcd-guard.annotations" (list .) | nindent 2 }}
 spec:
-  # Names the job etcd-guard, as the alerts expect.
-  jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:
       app.kubernetes.io/name: etcd-guard
@@ -37,10 +35,9 @@ spec:
           name: etcd-guard-metrics-token
           key: token
       {{- end }}
-      {{- if .Values.monitoring.renameJob }}
+      # etcd's standard alerts, as in kube-prometheus-stack, take each job with "etcd" in its name for etcd.
       relabelings:
         - action: replace
           targetLabel: job
           replacement: quorum-guard
-      {{- end }}
 {{- end }}
