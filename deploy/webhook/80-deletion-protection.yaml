@@ -228,7 +228,7 @@ spec:
         'This PVC has data of ' + variables.cluster + ', which has deletion protection, and ' +
         (!variables.hasAnswered ? variables.whyUnknown + '. ' +
         (variables.isKeptFromCollector ? 'The garbage collector can delete such a PVC only after a scale-down. ' :
-        'The PVC can be deleted once no Ready pod uses it, while most of etcd\'s pods are Ready and use most of its PVCs.
+        'The PVC can be deleted once no Ready pod uses it, while most of etcd\'s pods are Ready, form one cluster, and use most of its PVCs.
         If its pod has just failed or been removed, retry for a minute. If most members are down, keep their PVCs, undo any
         scale-down, and follow docs/repair/lost-quorum.md instead. ') +
         'To let etcd-guard ask etcd, see docs/protect/auto-protect.md#with-and-without-credentials. ' :
@@ -503,7 +503,7 @@ spec:
         'This PVC has data of ' + variables.cluster + ', which has deletion protection, and ' +
         (!variables.hasAnswered ? variables.whyUnknown + '. ' +
         (variables.isKeptFromCollector ? 'The garbage collector can delete such a PVC only after a scale-down. ' :
-        'The PVC can be deleted once no Ready pod uses it, while most of etcd\'s pods are Ready and use most of its PVCs.
+        'The PVC can be deleted once no Ready pod uses it, while most of etcd\'s pods are Ready, form one cluster, and use most of its PVCs.
         If its pod has just failed or been removed, retry for a minute. If most members are down, keep their PVCs, undo any
         scale-down, and follow docs/repair/lost-quorum.md instead. ') +
         'To let etcd-guard ask etcd, see docs/protect/auto-protect.md#with-and-without-credentials. ' :

@@ -4,7 +4,7 @@ import { isAutoMade } from '../kubernetes/guards/auto-made.ts';
 import type { ClusterSnapshot } from '../kubernetes/guards/cluster-reader.ts';
 import { parseClaimOnlyRecords, type ClaimOnlyRecords } from '../kubernetes/guards/volume-records.ts';
 import { listCertainClaims } from '../kubernetes/members/claims.ts';
-import { findCondition, getMemberPort, type LivePod } from '../kubernetes/members/live-pod.ts';
+import { getMemberPort, isReady, type LivePod } from '../kubernetes/members/live-pod.ts';
 
 /**
  * Returns the records of claims whose members have never answered, without the mark `spare`. A record stays until its
@@ -50,8 +50,4 @@ function listPodsToRecord(pods: readonly LivePod[]): readonly LivePod[] {
 
 export function withoutSpareMarks(records: ClaimOnlyRecords): ClaimOnlyRecords {
   return Object.fromEntries(Object.entries(records).map(([uid, { pod, claim }]) => [uid, { pod, claim }]));
-}
-
-export function isReady(pod: LivePod): boolean {
-  return findCondition(pod, 'Ready')?.status === 'True';
 }

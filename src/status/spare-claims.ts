@@ -4,9 +4,8 @@ import type { ClusterSnapshot } from '../kubernetes/guards/cluster-reader.ts';
 import type { StoredRecords } from '../kubernetes/guards/volume-records.ts';
 import { bootstrapSeveralClusters } from '../kubernetes/members/bootstrap.ts';
 import { getClaimNames } from '../kubernetes/members/claims.ts';
-import { getMemberPort, type LivePod } from '../kubernetes/members/live-pod.ts';
+import { getMemberPort, isReady, type LivePod } from '../kubernetes/members/live-pod.ts';
 import { findMember } from '../kubernetes/members/member.ts';
-import { isReady } from './claim-only-records.ts';
 
 /**
  * Marks each claim-only record whose claim no Ready pod uses, if most pods are Ready on claims that stay, and those are

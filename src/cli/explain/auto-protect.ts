@@ -42,8 +42,8 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     "The cluster's namespace, StatefulSet, Service or pod template has the label `etcd-guard.io/protect=disabled`.",
   ],
   NotReady: [
-    NOT_PROTECTED,
-    'Either no quorum responds and not all replicas are Ready, or fewer than a quorum of the replicas have joined the cluster.',
+    AT_MOST_DATA,
+    'Either no quorum responds and at most half of the replicas are Ready, or fewer than a quorum of the replicas have joined the cluster. An EtcdGuard keeps the data on PVCs once most replicas have been Ready.',
     'Check the status and the logs of the pods.',
   ],
   NotReached: [
@@ -59,8 +59,8 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     ...FULL_PROTECTION_STEPS,
   ],
   UnknownConnection: [
-    NOT_PROTECTED,
-    "The pod specs don't show how to connect to etcd, or a service mesh closes the connections, so no working EtcdGuard can be generated.",
+    AT_MOST_DATA,
+    "The pod specs don't show how to connect to etcd, its password is in no Secret that they name, or a service mesh closes the connections. etcd's metrics can't be used either. If the pods show that etcd's data is on PVCs, an EtcdGuard keeps only the data, unless etcd listens only on loopback.",
     'The Event has the cause.',
   ],
   HostNetwork: [NOT_PROTECTED, 'The pods use the host network.', PROTECT_BY_HAND_STEP],
@@ -75,8 +75,8 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     'If all members are pods in this namespace, protect the cluster by hand (docs/protect/protect-your-etcd.md). Members elsewhere are not supported.',
   ],
   SeveralClusters: [
-    NOT_PROTECTED,
-    "The pods don't form one cluster. They run separate etcd clusters, each with its own data.",
+    AT_MOST_DATA,
+    "The pods don't form one cluster. They run separate etcd clusters, each with its own data. If the pods show that the data is on PVCs, an EtcdGuard keeps all of those PVCs.",
     'Check that `--initial-cluster` lists all members. Before you replace a pod, check which one has your data.',
   ],
   SharedLabels: [

@@ -67,7 +67,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   ],
   NeedsSecrets: [
     'at most the data is protected',
-    "etcd requires a password or a client certificate, and etcd-guard may not read that Secret. It can't check etcd by its metrics either: the pods serve none over plain HTTP, or they don't answer, or show no quorum yet. The EtcdGuard therefore keeps only the data. If its condition DeletionProtected is True, the PVCs and their namespace have deletion protection. The leader and the quorum are not protected: any pod can be deleted or evicted (docs/protect/auto-protect.md#with-and-without-credentials).",
+    "Auto-protect has no connection to etcd, usually because etcd requires a password or a client certificate that etcd-guard may not read. The condition's message has the cause, and the next step for it. etcd-guard can't check etcd by its metrics either: the pods serve none over plain HTTP, or they don't answer, or show no quorum yet. The EtcdGuard therefore keeps only the data. If its condition DeletionProtected is True, the PVCs and their namespace have deletion protection. The leader and the quorum are not protected: any pod can be deleted or evicted (docs/protect/auto-protect.md#with-and-without-credentials).",
     METRICS_STEP,
     ...FULL_PROTECTION_STEPS,
     'If etcd-guard may read all Secrets already, the credentials were not found or were rejected. The Events say why: `kubectl describe statefulset NAME -n NS`.',

@@ -2,7 +2,7 @@ import { getQuorumSize } from '../../decision/cluster-view.ts';
 import type { KubernetesObject, Stored } from '../../kubernetes/api/api.ts';
 import { matchesLabels, type LabelSelector } from '../../kubernetes/guards/label-selector.ts';
 import { listCertainClaims } from '../../kubernetes/members/claims.ts';
-import { findCondition, toLivePod, getMemberPort } from '../../kubernetes/members/live-pod.ts';
+import { isReady, toLivePod, getMemberPort } from '../../kubernetes/members/live-pod.ts';
 import { getLabels } from '../../kubernetes/members/member.ts';
 import { findMetricsPort } from '../../kubernetes/members/metrics-listener.ts';
 import type { OwnerReference } from '../../objects/metadata.ts';
@@ -46,10 +46,6 @@ export function areAllPodsReady({ pods, replicas }: FoundEtcd): boolean {
 /** True if more than half of the replicas are Ready. */
 export function areMostPodsReady({ pods, replicas }: FoundEtcd): boolean {
   return pods.filter(isReady).length >= getQuorumSize(replicas);
-}
-
-function isReady(pod: Pod): boolean {
-  return findCondition(pod, 'Ready')?.status === 'True';
 }
 
 /** True if enough pods have an IP to make up a quorum of the replicas. */

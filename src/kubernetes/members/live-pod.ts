@@ -92,6 +92,10 @@ export function getMemberPort({ members }: Pick<GuardSpec, 'members'>, { contain
   return members.port ?? listenPort ?? namedPort ?? CLIENT_PORT;
 }
 
+export function isReady(pod: Pod | LivePod): boolean {
+  return findCondition(pod, 'Ready')?.status === 'True';
+}
+
 /** True if the pod or node has a Ready condition that is not True. */
 export function isUnready(object: LivePod | Node): boolean {
   const ready = findCondition(object, 'Ready');
