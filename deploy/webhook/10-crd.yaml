@@ -738,9 +738,9 @@ spec:
                         type: boolean
                         description: >-
                           Only in an entry without member. True while no Ready pod uses the PVC, most pods
-                          are Ready on PVCs that stay, those are most of the recorded PVCs, and nothing shows
-                          that the pods run several etcd clusters. Deletion protection then allows deleting
-                          the PVC.
+                          are Ready on PVCs that stay, those are most of the recorded PVCs, and nothing
+                          shows that the pods run several etcd clusters. Deletion protection then allows
+                          deleting the PVC.
                     required:
                       - pod
                 lastCheckTime:
