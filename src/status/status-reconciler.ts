@@ -40,6 +40,7 @@ import { PodWatches, type CachedPod, countUnguardedPods } from './pod-watches.ts
 import { ProtectedNamespaces } from './protected-namespaces.ts';
 import { syncRoleLabels, removeStaleRoleLabels } from './role-labels.ts';
 import { advanceTrial } from './trial/period.ts';
+import { findUnreachablePortEvent } from './unreachable-port.ts';
 import { readNextVolumeRecords } from './volume-updates.ts';
 import { type CachedGuard, type WatchedGuards } from './watched-guards.ts';
 import {
@@ -351,6 +352,7 @@ export class StatusReconciler {
     const trial = this.#advanceTrial(resolved, status.lastCheckTime, protectionGap);
     await this.#writeStatus(choice, { status: withMode(status, mode), trial }, state);
     this.#reportEndOfMetrics(choice);
+    this.#reportUnreachablePort(choice);
     await this.#writeToPods(resolved, roundResult, state);
   }
 
@@ -358,6 +360,13 @@ export class StatusReconciler {
   #reportEndOfMetrics({ resolved, end }: AccessChoice): void {
     if (end === undefined || resolved.cluster.pods.length === 0) return;
     this.#context.recordEvent(buildMetricsLostEvent(resolved, end));
+  }
+
+  /** While etcd-guard is overloaded, a timeout says nothing about the network. */
+  #reportUnreachablePort({ resolved, round }: AccessChoice): void {
+    const { reader, isBusy, recordEvent } = this.#context;
+    const event = isBusy?.() === true ? null : findUnreachablePortEvent(resolved, round, reader.nowMs());
+    if (event !== null) recordEvent(event);
   }
 
   #advanceTrial({ object, storedStatus }: ResolvedGuard, now: string, gap: ProtectionGap | null): TrialRecord | null {

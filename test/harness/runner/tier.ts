@@ -79,6 +79,7 @@ const NIGHTLY_FILES = new Set(
     'e2e/manual/install-with-kubectl',
     'e2e/manual/kustomize-patches',
     'e2e/manual/monitoring',
+    'e2e/manual/network-policy',
     'e2e/manual/own-guard',
     'e2e/manual/password',
     'e2e/manual/releases',
