@@ -31,6 +31,7 @@ const NIGHTLY_FILES = new Set(
     'e2e/helm-versions',
     'e2e/node-releases',
     'e2e/upgrade',
+    'integration/chart-nulls',
     'integration/etcd-upgrade',
     'integration/node-releases',
     // They repeat other tests with a heavier program: a browser, a terminal, npm, or thousands of connections.
