@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { AutoProtectController } from '../../../src/discovery/auto/controller.ts';
 import { isAutoMade } from '../../../src/kubernetes/guards/auto-made.ts';
+import { getDataOnlyCause } from '../../../src/kubernetes/guards/etcd-access.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { toRecord } from '../../../src/text/json.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
@@ -46,6 +47,16 @@ describe.each(listStored('EtcdGuard').filter(({ object }) => 'labels' in object.
     });
   },
 );
+
+test.each([
+  ['0.11.0', 'NeedsSecrets'],
+  ['0.12.0-cause', 'UnknownPassword'],
+])('the data-only EtcdGuard of %s has the cause %s', (release, cause) => {
+  const objects = readObjects(release, 'objects.yaml');
+  const api = new FakeKubernetes(...objects);
+  const guards = objects.filter(({ kind }) => kind === 'EtcdGuard');
+  expect(guards.map(({ metadata }) => getDataOnlyCause(api.at('EtcdGuard', metadata.name)))).toContain(cause);
+});
 
 function readDiscovered(metadata: object): object {
   return JSON.parse(String(toRecord(toRecord(metadata)['annotations'])['etcd-guard.io/discovered']));
