@@ -1,7 +1,7 @@
 import { InterceptingCall } from '@grpc/grpc-js';
 import type { Clock } from '../concurrency/clock.ts';
 import type { Cause } from '../decision/cause.ts';
-import { buildErrorFailure, getEtcdError, toCause, type Failure, type Outcome } from './failure.ts';
+import { buildErrorFailure, getEtcdError, isWrongPassword, toCause, type Failure, type Outcome } from './failure.ts';
 import {
   createRequestWindow,
   type Interceptor,
@@ -9,7 +9,7 @@ import {
   type MemberRequest,
   type RequestWindow,
 } from './member-connection.ts';
-import type { ConnectionSettings } from './types.ts';
+import type { ConnectionSettings, PasswordResult } from './types.ts';
 
 type Credentials = NonNullable<ConnectionSettings['auth']>;
 
@@ -164,22 +164,24 @@ export class Authentication {
   }
 
   async #authenticate(connection: Requester, credentials: Credentials): Promise<Outcome<Interceptor>> {
-    const { username, password } = credentials;
     const window = createRequestWindow(this.#clock, this.#clock.now() + LOGIN_TIMEOUT_MS);
-    const outcome = await connection.request(
-      {
-        method: null,
-        send: (client, options) => client.auth.authenticate({ name: username, password }, options),
-      },
-      window,
-      null,
-    );
+    const outcome = await connection.request(buildLoginRequest(credentials), window, null);
     if (!outcome.ok) return { ok: false, failure: toLoginFailure(getDisplayName(credentials), outcome.failure) };
     const token = createTokenInterceptor(outcome.value.token);
     this.#tokenByIssuer.set(connection, token);
     this.#latestToken = token;
     return { ok: true, value: token };
   }
+}
+
+export function buildLoginRequest({ username, password }: Credentials): MemberRequest<{ readonly token: string }> {
+  return { method: null, send: (client, options) => client.auth.authenticate({ name: username, password }, options) };
+}
+
+/** Returns what the outcome of a login shows about the password. */
+export function toPasswordResult(login: Outcome<unknown>): PasswordResult {
+  if (login.ok || getEtcdError(login.failure.cause) === 'authentication is not enabled') return 'accepted';
+  return isWrongPassword(login.failure.cause) ? 'rejected' : 'unknown';
 }
 
 function getDisplayName({ username, shownAs = username }: Credentials): string {

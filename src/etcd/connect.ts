@@ -2,7 +2,7 @@ import { lookup as lookUpName } from 'node:dns/promises';
 import { formatDecimalMemberId } from '../decision/member-id.ts';
 import { systemClock, type Clock } from '../concurrency/clock.ts';
 import { createAdministration } from './administration.ts';
-import { Authentication } from './authentication.ts';
+import { Authentication, buildLoginRequest, toPasswordResult } from './authentication.ts';
 import { getEtcdError, TIMED_OUT, toCause, type Outcome } from './failure.ts';
 import { createGrpcConnector, createRequestWindow, type MemberRequest } from './member-connection.ts';
 import { MemberConnections, type IdlePool } from './member-connections.ts';
@@ -60,6 +60,7 @@ export function connectEtcd(
     endpoint: MemberEndpoint & { readonly address: string },
     request: MemberRequest<T>,
     timeoutMs: number,
+    sender = authentication,
   ): Promise<Outcome<T>> {
     // `sinceMs: 0` disables the retry after a lost connection: the first request may have been carried out.
     const window = { ...createRequestWindow(clock, clock.now() + timeoutMs), sinceMs: 0 };
@@ -67,7 +68,7 @@ export function connectEtcd(
     const { promise: timeout, resolve } = Promise.withResolvers<Outcome<never>>();
     const cancel = clock.after(timeoutMs, () => resolve({ ok: false, failure: TIMED_OUT }));
     const pending = connections.use(endpoint, IDLE_TIMEOUT_MS, (connection) =>
-      authentication.request(connection, request, window, () => undefined),
+      sender.request(connection, request, window, () => undefined),
     );
     return Promise.race([pending, timeout]).finally(cancel);
   }
@@ -94,6 +95,16 @@ export function connectEtcd(
       const reported = isTimeout ? TIMED_OUT : failure;
       throw buildMoveLeaderError(reported.kind, leader.pod, toCause(reported, timeoutMs));
     },
+    ...(auth !== null && {
+      async checkPassword({ address, ...member }, timeoutMs) {
+        if (address === null) return 'unknown';
+        // If the rounds got this token, they would fail once it has expired and no quorum can issue another.
+        const withoutToken = new Authentication(null, clock);
+        return toPasswordResult(
+          await sendOnce({ ...member, address }, buildLoginRequest(auth), timeoutMs, withoutToken),
+        );
+      },
+    }),
     close: () => connections.close(),
   };
 }

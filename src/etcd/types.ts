@@ -82,9 +82,15 @@ export interface EtcdCluster {
   /** Asks the leader to transfer the leadership. Rejects with an EtcdRequestError. */
   moveLeader(leader: MemberEndpoint, to: MemberId, timeoutMs: number): Promise<void>;
 
+  /** Logs in at this member, and discards the token. Never rejects. Absent if the client has no password. */
+  readonly checkPassword?: (member: MemberEndpoint, timeoutMs: number) => Promise<PasswordResult>;
+
   /** Closes all connections once the requests in flight have ended. */
   close(): void;
 }
+
+/** An etcd cluster with authentication off counts as accepting any password. */
+export type PasswordResult = 'accepted' | 'rejected' | 'unknown';
 
 /** What Kubernetes knows of a cluster that etcd's metrics lack. */
 export interface MetricsHints {

@@ -1,5 +1,5 @@
 import { lookup } from 'node:dns/promises';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, assert, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
 import { Authentication } from '../../src/etcd/authentication.ts';
 import { systemClock } from '../../src/concurrency/clock.ts';
@@ -11,7 +11,7 @@ import type { ConnectionSettings } from '../../src/etcd/types.ts';
 import { LINEARIZABLE_READ } from '../../src/etcd/queries.ts';
 import { listEndpoints, listKinds, Observations, describeOutcome } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd/etcd-cluster.ts';
-import type { EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
+import type { EtcdCluster, EtcdMember } from '../harness/etcd/etcd-cluster.ts';
 import { askGateway } from '../harness/etcd/etcd-gateway.ts';
 import { findRejectedSetting } from '../../src/decision/cause.ts';
 
@@ -50,6 +50,13 @@ function createReader(auth: ConnectionSettings['auth']) {
     },
     close: () => connections.close(),
   };
+}
+
+async function checkPassword(auth: ConnectionSettings['auth'], { name, address }: EtcdMember, timeoutMs = 5000) {
+  const etcd = connectEtcd({ tls: null, auth }, new Observations());
+  const result = await etcd.checkPassword?.({ pod: name, address }, timeoutMs);
+  etcd.close();
+  return result;
 }
 
 describe('authentication', () => {
@@ -97,6 +104,23 @@ describe('a cluster with authentication', () => {
     etcd.close();
   });
 
+  test.each([
+    [ROOT, 'accepted'],
+    [NOBODY, 'accepted'],
+    [WRONG, 'rejected'],
+    [{ ...ROOT, username: 'stranger' }, 'rejected'],
+  ])('says whether it accepts the password of %j', async (auth, result) => {
+    expect(await checkPassword(auth, await cluster.waitForLeader())).toBe(result);
+  });
+
+  test('says nothing about a password while the member hangs', async () => {
+    const [follower] = await cluster.listFollowers();
+    assert(follower !== undefined);
+    cluster.pauseMember(follower.name);
+    onTestFinished(() => cluster.resumeMember(follower.name));
+    expect(await checkPassword(WRONG, follower, 300)).toBe('unknown');
+  });
+
   test('gives no proof through an authentication error when the quorum is lost', async () => {
     const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
     const leader = await cluster.waitForLeader();
@@ -107,4 +131,10 @@ describe('a cluster with authentication', () => {
     await Promise.all(others.map(({ name }) => cluster.restartMember(name)));
     etcd.close();
   });
+});
+
+test('a cluster without authentication accepts any password', async () => {
+  const open = await startEtcdCluster({ members: 1 });
+  onTestFinished(() => open.stop());
+  expect(await checkPassword(WRONG, await open.waitForLeader())).toBe('accepted');
 });

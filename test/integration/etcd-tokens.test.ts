@@ -136,3 +136,12 @@ test('a member that rejects the token and cannot log in is not silent', { timeou
     /^error: .*(invalid auth token|authentication as 'root' failed)/,
   );
 });
+
+test('the check of a password leaves no token for later requests', async () => {
+  const cluster = await startCluster({ members: 1 });
+  const { etcd, takeFailures } = connect();
+  const { name: pod, address } = await cluster.waitForLeader();
+  expect(await etcd.checkPassword?.({ pod, address }, TIMEOUT_MS)).toBe('accepted');
+  expect(listKinds(await etcd.ask([{ pod, address }], TIMEOUT_MS))).toEqual({ 'etcd-0': 'status' });
+  expect(takeFailures()).toBeGreaterThan(0);
+});

@@ -67,8 +67,9 @@ function isShortText(entry: [string, unknown]): entry is [string, string] {
 }
 
 /** Wraps an etcd client so that each round and each leadership transfer is a span of the review's trace. */
-export function traceEtcd(cluster: EtcdCluster, tracing: Tracing): EtcdCluster {
+export function traceEtcd(cluster: EtcdCluster, tracing: Pick<Tracing, 'traceStep'>): EtcdCluster {
   return {
+    ...(cluster.checkPassword && { checkPassword: cluster.checkPassword }),
     ask: (...args) =>
       tracing.traceStep(
         'etcd ask',
