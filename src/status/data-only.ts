@@ -1,4 +1,4 @@
-import { describeLocalInit } from '../decision/messages/guard-command.ts';
+import { describeInitInPod, describeLocalInit } from '../decision/messages/guard-command.ts';
 import { formatCredentialsAdvice } from '../decision/messages/rejected-credentials.ts';
 import type { KubernetesObject } from '../kubernetes/api/api.ts';
 import { listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
@@ -8,12 +8,11 @@ import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import { describeChartUpgrade } from '../text/chart-value.ts';
 
 const NO_CREDENTIALS = "etcd-guard has no credentials for this etcd, and can't check it by its metrics";
+const READ_ALL_SECRETS = `For full protection, ${describeChartUpgrade('autoProtect.secrets=true')} (if that is set, see the Events of etcd's StatefulSet)`;
 
 const EXPLANATIONS: Readonly<Record<DataOnlyCause, (guard: NamespacedName) => readonly [why: string, next: string]>> = {
-  NeedsSecrets: (guard) => [
-    NO_CREDENTIALS,
-    `For full protection, ${describeChartUpgrade('autoProtect.secrets=true')} (if that is set, see the Events of etcd's StatefulSet). Or ${describeLocalInit(guard)}`,
-  ],
+  NeedsSecrets: (guard) => [NO_CREDENTIALS, `${READ_ALL_SECRETS}. Or ${describeLocalInit(guard)}`],
+  NeedsPassword: (guard) => [NO_CREDENTIALS, `${READ_ALL_SECRETS}. Or ${describeInitInPod(guard)}`],
   UnknownPassword: (guard) => [NO_CREDENTIALS, `For full protection, ${formatCredentialsAdvice(guard)}`],
   UnknownConnection: ({ namespace, name }) => [
     "etcd-guard has found no way to connect to this etcd, and can't check it by its metrics",

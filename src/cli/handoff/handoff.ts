@@ -1,5 +1,6 @@
 import { buildClusterView } from '../../decision/cluster-view.ts';
-import { describeLocalInit } from '../../decision/messages/guard-command.ts';
+import { describeInitInPod, describeLocalInit } from '../../decision/messages/guard-command.ts';
+import { getDataOnlyCause } from '../../kubernetes/guards/etcd-access.ts';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import { toGuardReference, type ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { ConfigOf } from '../options.ts';
@@ -115,9 +116,10 @@ function listEffectiveGuards(snapshots: readonly GuardSnapshot[], name: string |
  * Asks etcd and plans the move to a member that has just served a read. Rejects with a CommandError if there is none.
  */
 async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedCluster): Promise<Plan> {
-  const { cluster } = selectedCluster;
+  const { cluster, object } = selectedCluster;
   if (cluster.guard.access !== undefined) {
-    const message = `etcd-guard can't log in to etcd cluster ${toObjectKey(cluster.guard)}, so it can't move its leadership. To give it the credentials, ${describeLocalInit(cluster.guard)}`;
+    const describeInit = getDataOnlyCause(object) === 'NeedsPassword' ? describeInitInPod : describeLocalInit;
+    const message = `etcd-guard can't log in to etcd cluster ${toObjectKey(cluster.guard)}, so it can't move its leadership. To give it the credentials, ${describeInit(cluster.guard)}`;
     throw new CommandError([message], 3);
   }
   if (cluster.failure === undefined) {

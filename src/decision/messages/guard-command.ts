@@ -19,6 +19,16 @@ export function describeLocalInit({ namespace, name }: Pick<Guard, 'namespace' |
   return `install etcd-guard on your own machine (docs/reference/command-line.md#install), where it can read the Secrets, and run \`kubectl etcd-guard init ${name} -n ${namespace} | kubectl apply -f -\``;
 }
 
+/** Returns the command that runs `init` in etcd-guard's pod, and applies its manifests. */
+export function formatInitCommand({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
+  return `${formatGuardCommand(`init ${name} -n ${namespace}`)} | kubectl apply -f -`;
+}
+
+/** Like `describeLocalInit`, for an etcd cluster that needs only the password which its pods take from a Secret. */
+export function describeInitInPod(guard: Pick<Guard, 'namespace' | 'name'>): string {
+  return `let etcd-guard read only the Secret with the password: \`${formatInitCommand(guard)}\``;
+}
+
 /** Returns the command that suspends an EtcdGuard, so that its cluster can be shut down. */
 export function formatSuspendCommand({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
   return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;

@@ -4,7 +4,8 @@ import { areMostPodsReady, hasCertainClaims, servesMetrics, type FoundEtcd } fro
 
 /** Returns the cause for a data-only guard of an etcd in this state, or null if the state rules out any guard. */
 export function findDataOnlyCause(etcd: FoundEtcd, result: ReconcileResult): DataOnlyCause | null {
-  const { reason, hasUnknownPassword, listensOnlyLocally } = result;
+  const { reason, hasUnknownPassword, needsOnlyPassword, listensOnlyLocally } = result;
+  if (needsOnlyPassword) return 'NeedsPassword';
   if (reason === 'NeedsSecrets' || reason === 'SeveralClusters') return reason;
   // Whoever installs an etcd whose first start fails must be able to delete it.
   if (reason === 'NotReady') return areMostPodsReady(etcd) ? reason : null;

@@ -67,7 +67,8 @@ export async function discover(
     sources.testConnection,
   );
   if (await lacksSecrets(discovered, membersWithoutSecrets, sources)) {
-    return { reason: 'NeedsSecrets', why: mayBeBehindMesh(members, discovered.testResult) ? MESH_ADVICE : '' };
+    const why = mayBeBehindMesh(members, discovered.testResult) ? MESH_ADVICE : '';
+    return { reason: 'NeedsSecrets', why, needsOnlyPassword: needsOnlyPassword(discovered, members) };
   }
   if (discovered.obstacle === null) return buildConnection(etcd, discovered, sources.neighbours);
   if (formSeveralClusters(members, discovered.testResult)) return { reason: 'SeveralClusters' };
@@ -82,6 +83,13 @@ export async function discover(
 function lacksOnlyPassword({ connection, testResult }: DiscoveredConnection, members: readonly Member[]): boolean {
   if (members.some(servesTls) || connection.spec.tls !== undefined) return false;
   return members.some(hasPasswordOutsideSecrets) || wantsUser(testResult);
+}
+
+/** True if the pods name the password's Secret, and no other setting had to be guessed without the Secrets. */
+function needsOnlyPassword({ connection, obstacle }: DiscoveredConnection, members: readonly Member[]): boolean {
+  const { auth, tls } = connection.spec;
+  const usesAutoTls = tls?.insecureSkipVerify === true && members.every(({ settings }) => settings.isOn('auto-tls'));
+  return obstacle === null && auth !== undefined && (usesAutoTls || !members.some(needsSecrets));
 }
 
 /** True if `--initial-cluster` names another etcd of the namespace, or one of its pods. */

@@ -1,7 +1,6 @@
 import type { ApiError } from '../../kubernetes/api/api.ts';
-import type { NamespacedName } from '../../kubernetes/guards/names.ts';
 import { formatNames } from '../../decision/messages/format.ts';
-import { describeLocalInit, formatGuardCommand } from '../../decision/messages/guard-command.ts';
+import { describeInitInPod, describeLocalInit, formatInitCommand } from '../../decision/messages/guard-command.ts';
 import { MESH_LINK } from '../../decision/messages/proxy.ts';
 import { formatCredentialsAdvice } from '../../decision/messages/rejected-credentials.ts';
 import type { EtcdAccess } from '../../decision/situation.ts';
@@ -15,10 +14,11 @@ import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
  */
 export const PROTECT_LABEL = 'etcd-guard.io/protect';
 
-const formatInitCommand = ({ namespace, name }: NamespacedName): string =>
-  `${formatGuardCommand(`init ${name} -n ${namespace}`)} | kubectl apply -f -`;
 const formatOptOutCommand = ({ kind, namespace, name }: ObjectReference): string =>
   `kubectl label ${kind.toLowerCase()} ${name} -n ${namespace} ${PROTECT_LABEL}=disabled`;
+
+const describeNeededSecret = (initAdvice: string): string =>
+  `connecting to it needs a Secret that etcd-guard may not read. Either ${describeChartUpgrade('autoProtect.secrets=true')}, or ${initAdvice}`;
 
 /** For each reason why an etcd is unprotected, builds the Event's text with the next step. Null means no Event. */
 export const UNPROTECTED_MESSAGES = {
@@ -27,7 +27,7 @@ export const UNPROTECTED_MESSAGES = {
   NotReached: (etcd) =>
     `no quorum of its members has answered yet. A NetworkPolicy, or a service mesh or proxy (${MESH_LINK}), may block etcd-guard. See why: kubectl describe etcdguard ${etcd.name} -n ${etcd.namespace}`,
   NeedsSecrets: (etcd, otherCause) =>
-    `${otherCause === '' ? '' : `${otherCause}. Otherwise, `}connecting to it needs a Secret that etcd-guard may not read. Either ${describeChartUpgrade('autoProtect.secrets=true')}, or ${describeLocalInit(etcd)}`,
+    `${otherCause === '' ? '' : `${otherCause}. Otherwise, `}${describeNeededSecret(describeLocalInit(etcd))}`,
   UnknownConnection: (_, why) => why,
   HostNetwork: (etcd) =>
     `its pods are on the host network, which auto-protect does not connect to. Protect it with: ${formatInitCommand(etcd)}`,
@@ -78,6 +78,8 @@ export interface ReconcileResult {
   readonly hasNoLeader?: boolean;
   /** True if only a password is missing, and the pods name no Secret with it. The right to read Secrets would not help. */
   readonly hasUnknownPassword?: boolean;
+  /** For `NeedsSecrets`: true if the pods name the password's Secret, and no certificate has to be chosen. */
+  readonly needsOnlyPassword?: boolean;
   /** For `UnknownConnection`: true if nothing outside of the pods can connect to etcd. */
   readonly listensOnlyLocally?: boolean;
 }
@@ -121,7 +123,9 @@ export function buildFindingEvent(finding: Finding): NewEvent | null {
   return { ...event, type: 'Warning', message: `${describeGap(finding)}: ${explanation}` };
 }
 
-function explain({ involvedObject, reason, why = '', hasUnknownPassword, access }: Finding): string | undefined {
+function explain(finding: Finding): string | undefined {
+  const { involvedObject, reason, why = '', hasUnknownPassword, needsOnlyPassword, access } = finding;
+  if (needsOnlyPassword) return describeNeededSecret(describeInitInPod(involvedObject));
   // That advice edits the EtcdGuard, so there must be one.
   if (hasUnknownPassword && access !== undefined) return formatCredentialsAdvice(involvedObject);
   return isUnprotected(reason) ? UNPROTECTED_MESSAGES[reason]?.(involvedObject, why) : undefined;

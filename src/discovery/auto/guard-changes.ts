@@ -21,7 +21,12 @@ import {
   selectsExactly,
   type FoundEtcd,
 } from './found-etcd.ts';
+import type { ReconcileResult } from './findings.ts';
 import type { QuorumPolicy } from './quorum-policy.ts';
+
+interface DiscoveredChanges extends DiscoveredFields, Pick<ReconcileResult, 'needsOnlyPassword'> {
+  readonly needsSecrets?: boolean;
+}
 
 /** An EtcdGuard that passed validation, both as stored and as parsed. */
 export interface ValidGuard extends GuardAccess {
@@ -38,7 +43,7 @@ export async function discoverChanges(
   stored: ValidGuard,
   sources: DiscoverySources,
   quorumPolicy: QuorumPolicy,
-): Promise<DiscoveredFields & { readonly needsSecrets?: boolean }> {
+): Promise<DiscoveredChanges> {
   const { guard, access } = stored;
   const changes = chooseQuorumAndSelector(etcd, guard, quorumPolicy);
   if (changes === null) return {};
@@ -91,15 +96,19 @@ async function findNewConnection(
   etcd: FoundEtcd,
   { object, guard }: ValidGuard,
   sources: DiscoverySources,
-): Promise<DiscoveredFields & { readonly needsSecrets?: boolean }> {
+): Promise<DiscoveredChanges> {
   const { selector } = guard.spec;
   const testConnection: ConnectionTest = async (cluster, members) =>
     repeatsUnansweredConnection(members, guard, etcd) ? NOT_TESTED : sources.testConnection(cluster, members);
   const results = [];
   for (const pods of listFutureAndCurrentPods(etcd))
     results.push(await discover(etcd, { pods, selector }, { ...sources, testConnection }));
-  if (results.every((result) => 'reason' in result && result.reason === 'NeedsSecrets'))
-    return { needsSecrets: areAllPodsReady(etcd) && !hasCredentials(guard) };
+  if (results.every((result) => 'reason' in result && result.reason === 'NeedsSecrets')) {
+    return {
+      needsSecrets: areAllPodsReady(etcd) && !hasCredentials(guard),
+      needsOnlyPassword: results.every((result) => 'reason' in result && result.needsOnlyPassword),
+    };
+  }
   const candidates = results.filter((result) => 'fields' in result);
   // `voters` is null if etcd did not answer.
   const workingCandidate = candidates.find(({ voters }) => voters !== null);

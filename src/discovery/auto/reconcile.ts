@@ -351,13 +351,16 @@ class Reconciliation {
     const state = namespaceLabelProblem ?? getGuardState(etcd.replicas === 0, stored, takeover);
     const { quorumPolicy } = this.#context;
     // Without the label, a NetworkPolicy may block the connection, which says nothing about its settings.
-    const { needsSecrets, ...changes } =
-      namespaceLabelProblem === null ? await discoverChanges(etcd, stored, this.#sources, quorumPolicy) : {};
+    const {
+      needsSecrets,
+      needsOnlyPassword = false,
+      ...changes
+    } = namespaceLabelProblem === null ? await discoverChanges(etcd, stored, this.#sources, quorumPolicy) : {};
     // etcd may ask for a user although its pods show no password.
     const isLockedOut = needsSecrets || (access === 'metrics' && !hasCredentials(guard));
     const result: ReconcileResult =
       isLockedOut && guard.hasSeenQuorum
-        ? { reason: 'NeedsSecrets', hasUnknownPassword: needsSecrets === undefined }
+        ? { reason: 'NeedsSecrets', hasUnknownPassword: needsSecrets === undefined, needsOnlyPassword }
         : state;
     return this.#patchGuard(etcd, stored, changes, result);
   }

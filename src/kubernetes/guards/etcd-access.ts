@@ -24,7 +24,7 @@ interface GuardObject {
 
 /** Why auto-protect has given a guard no connection. Only messages depend on it. A mark may lack the cause. */
 const dataOnlyCause = z
-  .enum(['NeedsSecrets', 'UnknownPassword', 'UnknownConnection', 'SeveralClusters', 'NotReady'])
+  .enum(['NeedsSecrets', 'NeedsPassword', 'UnknownPassword', 'UnknownConnection', 'SeveralClusters', 'NotReady'])
   .catch('NeedsSecrets');
 
 export type DataOnlyCause = z.output<typeof dataOnlyCause>;

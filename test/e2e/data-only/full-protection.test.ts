@@ -70,10 +70,11 @@ async function awaitFullProtection(etcd: HelmEtcd, guard = etcd.name, pods = etc
 
 /** An etcd cluster that is asked by its metrics gets no Warning Event, but the commands that need credentials print init. */
 async function readPrintedInit(etcd: HelmEtcd): Promise<string> {
+  // Of these setups, only the one with a plain password serves metrics, and it has no certificate to choose.
   if (servesMetrics(etcd)) {
     return findPrintedCommand(
       await cluster.checkout.show(`etcd-guard handoff etcd-0 --dry-run -n ${etcd.namespace}`),
-      'kubectl etcd-guard init',
+      'kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard init',
     );
   }
   const events = `${getNamespacePath(etcd)}/events?fieldSelector=reason=NeedsSecrets`;
