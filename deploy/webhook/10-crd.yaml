@@ -560,9 +560,10 @@ spec:
                     The reason of the most severe condition that is not True. Absent if there is none. The
                     order of severity is DataKept, RestoreFinished, Accepted, InForce, Writable,
                     Progressing, Reachable, Healthy (without a leader), ServiceFound, ReplacementFinished,
-                    Healthy, DataKept (Unknown), Resilient (lost voters, or a learner that is behind),
-                    OverridesEnded, Resilient, Injects, Authenticated. Until a quorum has been seen, Injects
-                    comes right after InForce, because the EtcdGuard may exist only for injection.
+                    Healthy, Authenticated (a rejected password), DataKept (Unknown), Resilient (lost
+                    voters, or a learner that is behind), OverridesEnded, Resilient, Injects, Authenticated.
+                    Until a quorum has been seen, Injects comes right after InForce, because the EtcdGuard
+                    may exist only for injection.
                   minLength: 1
                   maxLength: 1024
                   pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$'
@@ -1026,12 +1027,13 @@ spec:
                     owner of their PVCs, are being deleted. It is Unknown if a PVC can't be read. Writable:
                     etcd has an alarm. Progressing: etcd-guard is blocking a rollout. ServiceFound: the
                     pods' headless Service does not exist. Authenticated: etcd has authentication on, and
-                    spec.members.auth is not set, or the credentials don't work while etcd's metrics stand
-                    in for them. RestoreFinished: a run of etcd-guard restore is in progress, or was
-                    interrupted. ReplacementFinished: the same for etcd-guard replace. OverridesEnded: one
-                    of the pods or PVCs has an active break-glass annotation. MetricsReachable is present
-                    only while etcd-guard asks etcd by its metrics. Auditing is present only in audit mode,
-                    and is then True. In that mode, the other conditions describe what would be protected.
+                    spec.members.auth is not set, etcd rejects its password, or the credentials don't work
+                    while etcd's metrics stand in for them. RestoreFinished: a run of etcd-guard restore is
+                    in progress, or was interrupted. ReplacementFinished: the same for etcd-guard replace.
+                    OverridesEnded: one of the pods or PVCs has an active break-glass annotation.
+                    MetricsReachable is present only while etcd-guard asks etcd by its metrics. Auditing is
+                    present only in audit mode, and is then True. In that mode, the other conditions
+                    describe what would be protected.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:

@@ -258,6 +258,7 @@ export function withTransitionTimes(
  * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy. ServiceFound follows NoLeader and
  *   LeaderUnclear, so that it does not hide a lost quorum.
  * - ReplacementFinished precedes Healthy too, because a replacement explains an unhealthy or a missing voter.
+ * - PasswordRejected follows Healthy, because it is kept while etcd is down, and would hide that.
  * - ClaimNotRead follows Healthy, because it says nothing about etcd.
  * - OverridesEnded follows the problems of etcd's health, for whose repair an override is usually set.
  * - TooFewVoters and the entries after it are last, because they may stay for good and would hide what follows them.
@@ -277,6 +278,7 @@ const SEVERITY_ORDER: readonly string[] = [
   'ServiceFound',
   'ReplacementFinished',
   'Healthy',
+  'PasswordRejected',
   'ClaimNotRead',
   'Resilient',
   'OverridesEnded',

@@ -13,12 +13,14 @@ import { findMetricsCondition, haveMetricsListeners } from '../kubernetes/guards
 import type { AccessChoice } from './access-choice.ts';
 import { describeFailedAnswers } from './cluster-status.ts';
 import { getStoredWorkloadConditions } from './guard-snapshot.ts';
+import type { PasswordChecker } from './password-check.ts';
 
 const READ_TIMEOUT_MS = 2_000;
 
 /**
- * Returns the Authenticated=False condition if etcd has authentication on and the guard has no credentials, or if the
- * metrics stand in for credentials that don't work. Returns the stored condition if that can't be determined now.
+ * Returns the Authenticated=False condition if etcd has authentication on and the guard has no credentials, if etcd
+ * rejects the guard's password, or if the metrics stand in for credentials that don't work. Returns the stored condition
+ * if that can't be determined now.
  *
  * Older versions of etcd answer Status without a user, so only a read shows that an upgrade would lock etcd-guard out.
  * The read goes to the last known leader while the client's round runs, so that both use the same connection.
@@ -26,6 +28,7 @@ const READ_TIMEOUT_MS = 2_000;
 export async function readAuthenticatedCondition(
   withClient: ResolvedGuard,
   pendingChoice: Promise<AccessChoice>,
+  password: PasswordChecker,
   roundOptions: RoundOptions,
 ): Promise<ConditionState | null> {
   const { guard, etcd, endpoints } = withClient.cluster;
@@ -34,7 +37,8 @@ export async function readAuthenticatedCondition(
   const [read] = leader.length === 0 ? [] : (await etcd.prove(leader, READ_TIMEOUT_MS, roundOptions)).values();
   const choice = await pendingChoice;
   if (choice.condition !== null) return buildConditionBesideMetrics(withClient, choice);
-  return guard.login === undefined ? buildConditionWithoutLogin(withClient, choice, read) : null;
+  if (guard.login === undefined) return buildConditionWithoutLogin(withClient, choice, read);
+  return password.check(withClient, choice.clientRound);
 }
 
 function buildConditionWithoutLogin(
@@ -47,7 +51,8 @@ function buildConditionWithoutLogin(
   const isAuthenticationOff = read?.served === true && read.cause === null;
   // The stored message would say that the metrics are in use.
   const haveMetricsEnded = findMetricsCondition(withClient.storedStatus) !== undefined;
-  return isAuthenticationOff || haveMetricsEnded ? null : getStoredWorkloadConditions(withClient).Authenticated;
+  const stored = getStoredWorkloadConditions(withClient).Authenticated;
+  return isAuthenticationOff || haveMetricsEnded || stored?.reason === 'PasswordRejected' ? null : stored;
 }
 
 function isUserMissing({ clientRound }: AccessChoice): boolean {

@@ -23,6 +23,7 @@ import { buildGuardStatus, getStoredWorkloadConditions } from './guard-snapshot.
 import type { ClusterStatus, WorkloadConditions } from './cluster-status.ts';
 import { readDeletedOwnerCondition } from './deleted-owners.ts';
 import { RolloutMonitor } from './held-rollout.ts';
+import { LeftoverClaimEvents } from './leftovers/claim-events.ts';
 import { readLeftovers } from './leftovers/read.ts';
 import { buildMetricsLostEvent } from './metrics-condition.ts';
 import { readAuthenticatedCondition } from './missing-credentials.ts';
@@ -35,6 +36,7 @@ import type { ActiveMs } from '../concurrency/clock.ts';
 import { WorkQueue, type QueueTiming } from '../concurrency/work-queue.ts';
 import type { IsBusy } from '../concurrency/yield.ts';
 import { buildStatusWrite } from './status-write.ts';
+import { PasswordChecker } from './password-check.ts';
 import { NodeCache } from './placement.ts';
 import { PodWatches, type CachedPod, countUnguardedPods } from './pod-watches.ts';
 import { ProtectedNamespaces } from './protected-namespaces.ts';
@@ -90,6 +92,8 @@ interface GuardState extends ReconcileSchedule {
   /** Null in audit mode, in which etcd-guard holds up no rollout. */
   readonly rollouts: RolloutMonitor | null;
   readonly access: AccessChooser;
+  readonly password: PasswordChecker;
+  readonly leftoverEvents: LeftoverClaimEvents;
 }
 
 /** The EtcdGuard is reconciled every second until the time in this annotation. */
@@ -228,6 +232,8 @@ export class StatusReconciler {
       lastWrittenVersion: Promise.resolve(null),
       writtenAt: -Infinity,
       access: new AccessChooser(reader, isBusy, this.#context.activeMs),
+      password: new PasswordChecker(),
+      leftoverEvents: new LeftoverClaimEvents(recordEvent),
       rollouts:
         mode === 'audit'
           ? null
@@ -321,7 +327,7 @@ export class StatusReconciler {
     const [choice, workload, Authenticated, nodes, unprotectedClaims, missedClaims, leftovers] = await Promise.all([
       pendingChoice,
       this.#readWorkloadConditions(stored, protectionGap, state, clientRound),
-      readAuthenticatedCondition(withClient, pendingChoice, { keepOpenMs }),
+      readAuthenticatedCondition(withClient, pendingChoice, state.password, { keepOpenMs }),
       this.#nodes.read(pods),
       readUnprotectedClaims(stored, protection),
       readMissedClaims(stored),
@@ -353,6 +359,7 @@ export class StatusReconciler {
     await this.#writeStatus(choice, { status: withMode(status, mode), trial }, state);
     this.#reportEndOfMetrics(choice);
     this.#reportUnreachablePort(choice);
+    state.leftoverEvents.update(resolved.cluster, leftovers.claims);
     await this.#writeToPods(resolved, roundResult, state);
   }
 

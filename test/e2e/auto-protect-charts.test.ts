@@ -228,4 +228,28 @@ describe('authentication that was turned on by hand', { timeout: 300_000 }, () =
     await followAdvice(release, advice);
     await waitForLogin(release);
   });
+
+  test('is reported while the Secret has a password that etcd rejects', async () => {
+    const release = await prepare('new-password');
+    await release.apply({ replicas: 3 });
+    await waitForGuard(release, { status: { health: '3/3' } });
+    await enableAuthentication(release);
+    await expect.poll(() => readCondition(release, 'Authenticated'), POLL).toMatch(ADVICE);
+    await followAdvice(release, (await readCondition(release, 'Authenticated')) ?? '');
+    await waitForLogin(release);
+
+    const storePassword = (password: string) =>
+      cluster.api.kubectl(
+        'patch',
+        'secret/etcd-guard-auth',
+        '-n',
+        release.namespace,
+        '-p',
+        JSON.stringify({ stringData: { password } }),
+      );
+    await storePassword('generated');
+    await expect.poll(() => readCondition(release, 'Authenticated'), POLL).toContain('#the-root-password-is-lost');
+    await storePassword('secret');
+    await waitForLogin(release);
+  });
 });

@@ -1,6 +1,11 @@
 import type { DenialReason } from '../../decision/denial-reasons.ts';
 import { CREDENTIALS_LINK } from '../../decision/messages/by-metrics.ts';
-import { describeLocalInit, formatGuardCommand, formatRetryCommand } from '../../decision/messages/guard-command.ts';
+import {
+  describeLocalInit,
+  formatGuardCommand,
+  formatInitCommand,
+  formatRetryCommand,
+} from '../../decision/messages/guard-command.ts';
 import { ADD_MEMBER_LINK, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { Explanations } from './explanations.ts';
@@ -13,10 +18,11 @@ import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, REMOVED_MEMBER_STEPS, SEE_REPLA
 const NOT_IN_FORCE = 'not enforcing yet: deletions are allowed without a check until a quorum is seen';
 
 const LOCAL_INIT = describeLocalInit({ namespace: 'NS', name: 'NAME' });
-/** The two ways to give etcd-guard the credentials of an etcd cluster that auto-protect has found. */
+/** The ways to give etcd-guard the credentials of an etcd cluster that auto-protect has found. */
 export const FULL_PROTECTION_STEPS = [
   `To let etcd-guard read all Secrets, ${describeChartUpgrade('autoProtect.secrets=true')}.`,
-  `To let it read only the Secrets of this cluster, ${LOCAL_INIT}.`,
+  `To let it read only the Secret with the password that etcd's pods use, if etcd has no TLS: \`${formatInitCommand({ namespace: 'NS', name: 'NAME' })}\`.`,
+  `To let it read only the Secrets of any other cluster, ${LOCAL_INIT}.`,
 ] as const;
 export const METRICS_STEP =
   "To protect the leader and the quorum without credentials, let etcd-guard reach etcd's metrics: the client port if it has no TLS, or else an http:// URL in --listen-metrics-urls.";
@@ -293,6 +299,11 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     'rollouts and drains may stop once a member runs a version of etcd that requires a user',
     "etcd has authentication on, and the EtcdGuard has no spec.members.auth. From 3.4.42, 3.5.28 and 3.6 on, etcd answers etcd-guard's checks only with a user. An EtcdGuard that auto-protect has created then checks pods by etcd's metrics, if they answer, and can't check the deletion of a PVC.",
     "Put the password of etcd's root user into a Secret, name it in spec.members.auth, and give etcd-guard a Role to read that Secret (docs/reference/etcdguard.md#add-a-password).",
+  ],
+  PasswordRejected: [
+    "clients and probes that use the same Secret can't log in",
+    "etcd rejects the password that spec.members.auth names. etcd keeps its passwords with its data, so this happens if a chart generates a new password when it is installed again. If etcd requires a user for etcd-guard's checks, rollouts and drains stop too.",
+    'Put the password that etcd has into the Secret. If nobody knows that password, reset it (docs/repair/alarms-and-credentials.md#the-root-password-is-lost).',
   ],
   CredentialsFailing: [
     "pods are still checked by etcd's metrics",

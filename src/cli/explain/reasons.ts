@@ -172,6 +172,11 @@ const OTHER_REASONS: Explanations = {
     "etcd's pods are Ready, but none of them answers etcd-guard any more. The usual cause is a new NetworkPolicy, for example from an upgrade of etcd's chart.",
     'Admit etcd-guard to the port in the message (docs/protect/auto-protect.md#a-networkpolicy-blocks-etcd-guard). If no NetworkPolicy is the cause, check the nodes and the logs of the pods.',
   ],
+  LeftoverClaims: [
+    'PVCs without a pod can block a repair (Event)',
+    "The EtcdGuard has recorded PVCs that no pod uses, as after a shrink, and etcd-guard can't see whether their members were removed. They still count as members' data, so the PVC of a member that fails later may need break-glass. After an accident, they may hold the only copy of the data.",
+    'Check whether etcd still needs them, before you delete them (docs/protect/deletion-protection.md#delete-leftover-pvcs).',
+  ],
   RolloutHeld: [
     'a rollout or a scale-down is blocked (Event)',
     "The StatefulSet has waited for more than 30 s to delete its next pod, because etcd-guard denies the deletion or denied it earlier. The Event's message has the cause.",

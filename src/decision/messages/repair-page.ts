@@ -17,6 +17,7 @@ const REPAIR_LINKS = {
   'a-member-will-never-come-back': 'docs/repair/members.md#a-member-will-never-come-back',
   'an-alarm-is-raised': 'docs/repair/alarms-and-credentials.md#an-alarm-is-raised',
   'the-ca-or-the-password-changes': 'docs/repair/alarms-and-credentials.md#the-ca-or-the-password-changes',
+  'the-root-password-is-lost': 'docs/repair/alarms-and-credentials.md#the-root-password-is-lost',
 } as const;
 
 /** Returns the link to a repair in the manual. */

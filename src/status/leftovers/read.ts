@@ -1,4 +1,10 @@
-import { API_TIMEOUT_MS, ApiError, orApiError, type Resource } from '../../kubernetes/api/api.ts';
+import {
+  API_TIMEOUT_MS,
+  ApiError,
+  orApiError,
+  type KubernetesObject,
+  type Resource,
+} from '../../kubernetes/api/api.ts';
 import { buildFalseCondition } from '../../kubernetes/api/metav1.ts';
 import { claimsIn, isStatefulSet, statefulSetsIn } from '../../kubernetes/api/resources.ts';
 import type { ClusterSnapshot, ResolvedGuard } from '../../kubernetes/guards/cluster-reader.ts';
@@ -6,20 +12,21 @@ import { listRecordedClaims } from '../../kubernetes/guards/deletion-protection.
 import { getClaimNames } from '../../kubernetes/members/claims.ts';
 import { getMemberPort } from '../../kubernetes/members/live-pod.ts';
 import { getStatefulSetName } from '../../pods/stateful-set-name.ts';
+import { findLeftoverClaims } from './claims.ts';
 import { NO_LEFTOVERS, type LeftoverConditions, type Leftovers } from './leftovers.ts';
 import { buildOverridesEndedCondition, describeInactiveOverrides, listOverrides } from './overrides.ts';
 import { buildReplacementFinishedCondition } from './replacement.ts';
 import { buildRestoreFinishedCondition } from './restore.ts';
 
 /**
- * Reads the conditions for unfinished repairs and for overrides. If a read fails, keeps the stored condition. With
+ * Reads the unfinished repairs, the overrides and the leftover claims. If a read fails, keeps the stored condition. With
  * `writesStatus`, a forbidden read drops that condition instead, because nothing else would ever clear it.
  */
 export async function readLeftovers(resolved: ResolvedGuard, { writesStatus = false } = {}): Promise<Leftovers> {
   const { guard, snapshot } = resolved;
   if (guard === null) return NO_LEFTOVERS;
   const stored = getStoredConditions(resolved);
-  if (snapshot === null) return { conditions: stored, notes: [] };
+  if (snapshot === null) return { ...NO_LEFTOVERS, conditions: stored };
   const { namespace } = guard;
   const [claims, sets] = await Promise.all([
     readLiveObjects(snapshot, claimsIn(namespace), listClaimNames(snapshot)),
@@ -33,16 +40,22 @@ export async function readLeftovers(resolved: ResolvedGuard, { writesStatus = fa
   ];
   const getFallback = (type: keyof LeftoverConditions, errors: readonly ApiError[]) =>
     errors.some(({ code }) => code !== 'forbidden' || !writesStatus) ? stored[type] : null;
-  return {
-    conditions: {
-      RestoreFinished: buildRestoreFinishedCondition(sets.objects) ?? getFallback('RestoreFinished', sets.errors),
-      ReplacementFinished:
-        buildReplacementFinishedCondition(sets.objects, namespace) ?? getFallback('ReplacementFinished', sets.errors),
-      OverridesEnded:
-        buildOverridesEndedCondition(overrides, namespace) ?? getFallback('OverridesEnded', claims.errors),
-    },
-    notes: describeInactiveOverrides(overrides, namespace),
+  const conditions = {
+    RestoreFinished: buildRestoreFinishedCondition(sets.objects) ?? getFallback('RestoreFinished', sets.errors),
+    ReplacementFinished:
+      buildReplacementFinishedCondition(sets.objects, namespace) ?? getFallback('ReplacementFinished', sets.errors),
+    OverridesEnded: buildOverridesEndedCondition(overrides, namespace) ?? getFallback('OverridesEnded', claims.errors),
   };
+  return {
+    conditions,
+    notes: describeInactiveOverrides(overrides, namespace),
+    claims: mayPodsReturn(conditions, sets.errors) ? [] : findLeftoverClaims(snapshot, claims.objects, sets.objects),
+  };
+}
+
+/** A missing pod may come back if a repair is under way, or if its StatefulSet can't be read. */
+function mayPodsReturn({ RestoreFinished, ReplacementFinished }: LeftoverConditions, errors: readonly ApiError[]) {
+  return RestoreFinished !== null || ReplacementFinished !== null || errors.length > 0;
 }
 
 function getStoredConditions({ storedStatus }: ResolvedGuard): LeftoverConditions {
@@ -58,7 +71,11 @@ function getStoredConditions({ storedStatus }: ResolvedGuard): LeftoverCondition
 }
 
 /** Reads the named objects, and leaves out those that are gone or terminating. */
-async function readLiveObjects({ api }: ClusterSnapshot, resource: Resource, names: readonly string[]) {
+async function readLiveObjects<T extends KubernetesObject>(
+  { api }: ClusterSnapshot,
+  resource: Resource<T>,
+  names: readonly string[],
+) {
   const results = await Promise.all(
     [...new Set(names)].map((name) => orApiError(api.get(resource, name, API_TIMEOUT_MS))),
   );

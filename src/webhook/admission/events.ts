@@ -66,6 +66,7 @@ export const EVENT_TYPES = {
   InternalError: 'Warning',
   RolloutHeld: 'Warning',
   MetricsLost: 'Warning',
+  LeftoverClaims: 'Warning',
   PortUnreachable: 'Warning',
   Locked: 'Warning',
   LockedAllowed: 'Warning',

@@ -39,6 +39,7 @@ test('knows exactly the reasons that a condition of an EtcdGuard can have', asyn
     'status/metrics-condition',
     'status/missing-credentials',
     'status/missing-service',
+    'status/password-check',
     'status/weaknesses',
     'status/accepted-condition',
     'kubernetes/guards/protection',
