@@ -1,7 +1,7 @@
 import { InterceptingCall } from '@grpc/grpc-js';
 import type { Clock } from '../concurrency/clock.ts';
 import type { Cause } from '../decision/cause.ts';
-import { buildErrorFailure, getEtcdError, isWrongPassword, toCause, type Failure, type Outcome } from './failure.ts';
+import { buildErrorFailure, getEtcdError, toCause, type Failure, type Outcome } from './failure.ts';
 import {
   createRequestWindow,
   type Interceptor,
@@ -180,8 +180,10 @@ export function buildLoginRequest({ username, password }: Credentials): MemberRe
 
 /** Returns what the outcome of a login shows about the password. */
 export function toPasswordResult(login: Outcome<unknown>): PasswordResult {
-  if (login.ok || getEtcdError(login.failure.cause) === 'authentication is not enabled') return 'accepted';
-  return isWrongPassword(login.failure.cause) ? 'rejected' : 'unknown';
+  if (login.ok) return 'accepted';
+  const error = getEtcdError(login.failure.cause);
+  if (error === 'authentication is not enabled') return 'accepted';
+  return error?.includes('authentication failed') ? 'rejected' : 'unknown';
 }
 
 function getDisplayName({ username, shownAs = username }: Credentials): string {

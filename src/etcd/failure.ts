@@ -26,12 +26,6 @@ export function getEtcdError(cause: Cause): string | null {
   return cause.kind === 'Other' || cause.kind === 'LoginRejected' ? cause.text : null;
 }
 
-/** True if etcd has compared the user and the password with its own, and they differ. */
-export function isWrongPassword(cause: Cause): boolean {
-  if (cause.kind === 'LoginFailed') return isWrongPassword(cause.cause);
-  return getEtcdError(cause)?.includes('authentication failed') === true;
-}
-
 /** Returns the cause of a failure. A timeout gets the time that was allowed for the request. */
 export function toCause({ kind, cause }: Failure, timeoutMs: number): Cause {
   return kind === 'timeout' ? { kind: 'Timeout', ms: timeoutMs } : cause;

@@ -1,7 +1,6 @@
 import { isLeader } from '../decision/cluster-view.ts';
 import { formatRepairLink } from '../decision/messages/repair-page.ts';
 import { findCause, type Guard } from '../decision/situation.ts';
-import { isWrongPassword } from '../etcd/failure.ts';
 import type { EtcdCluster, MemberEndpoint, PasswordResult } from '../etcd/types.ts';
 import { buildFalseCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
@@ -61,7 +60,9 @@ export class PasswordChecker {
 
 /** True if a member that wants a login for Status has rejected the password. */
 function hasRejection({ answers }: RoundResult): boolean {
-  return [...answers.values()].map(findCause).some((cause) => cause !== null && isWrongPassword(cause));
+  return [...answers.values()]
+    .map(findCause)
+    .some((cause) => cause?.kind === 'LoginFailed' && cause.cause.kind === 'LoginRejected');
 }
 
 function findLeaderEndpoint({ view }: RoundResult, endpoints: readonly MemberEndpoint[]): MemberEndpoint | undefined {

@@ -54,6 +54,7 @@ const NIGHTLY_FILES = new Set(
     'e2e/by-metrics/silence',
     // They take minutes, and e2e/data-only/accidents covers the protection itself.
     'e2e/data-only/full-protection',
+    'e2e/data-only/leftovers',
     'e2e/data-only/mistakes',
     'e2e/data-only/operations',
     'e2e/data-only/settings',

@@ -1,12 +1,12 @@
 // PVCs that a shrink or an operator has left behind, in an etcd cluster that etcd-guard has no credentials for.
 import { expect, test } from 'vitest';
-import { ApiError } from '../../src/kubernetes/api/api.ts';
-import { REPLACE_ANNOTATION } from '../../src/objects/replace-annotation.ts';
-import { describeLeftovers } from '../../src/status/leftovers/leftovers.ts';
-import { readLeftovers } from '../../src/status/leftovers/read.ts';
-import { finish, start, type SecuredEtcd } from '../discovery/auto/by-metrics/secured-etcd.ts';
-import type { Settings } from '../discovery/auto/locked-etcd.ts';
-import { PROMISE } from '../harness/guard/promises.ts';
+import { ApiError } from '../../../src/kubernetes/api/api.ts';
+import { REPLACE_ANNOTATION } from '../../../src/objects/replace-annotation.ts';
+import { describeLeftovers } from '../../../src/status/leftovers/leftovers.ts';
+import { readLeftovers } from '../../../src/status/leftovers/read.ts';
+import { finish, start, type SecuredEtcd } from './by-metrics/secured-etcd.ts';
+import type { Settings } from './locked-etcd.ts';
+import { PROMISE } from '../../harness/guard/promises.ts';
 
 const PVC = 'PersistentVolumeClaim';
 const UNTIL_EVENT_MS = 150_000;

@@ -1,12 +1,12 @@
 // A password that etcd rejects, as after `helm uninstall` and `helm install` of Bitnami's chart.
 import { expect, test } from 'vitest';
-import type { EtcdCluster, PasswordResult } from '../../src/etcd/types.ts';
-import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
-import { describeProblems } from '../../src/status/problems.ts';
-import { traceEtcd } from '../../src/webhook/admission/tracing.ts';
-import { SecuredEtcd } from '../discovery/auto/by-metrics/secured-etcd.ts';
-import { secretObject } from '../fakes/kubernetes-objects.ts';
-import { CONTEXT, ignore, PODS } from '../faults/guarded-stateful-set.ts';
+import type { EtcdCluster, PasswordResult } from '../../../src/etcd/types.ts';
+import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
+import { describeProblems } from '../../../src/status/problems.ts';
+import { traceEtcd } from '../../../src/webhook/admission/tracing.ts';
+import { SecuredEtcd } from './by-metrics/secured-etcd.ts';
+import { secretObject } from '../../fakes/kubernetes-objects.ts';
+import { CONTEXT, ignore, PODS } from '../../faults/guarded-stateful-set.ts';
 
 const WITH_SECRETS = { readsAllSecrets: true };
 const FIVE_MINUTES_MS = 300_000;
