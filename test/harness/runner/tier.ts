@@ -53,6 +53,7 @@ const NIGHTLY_FILES = new Set(
     'e2e/by-metrics/operations',
     'e2e/by-metrics/silence',
     // They take minutes, and e2e/data-only/accidents covers the protection itself.
+    'e2e/data-only/found-later',
     'e2e/data-only/full-protection',
     'e2e/data-only/leftovers',
     'e2e/data-only/mistakes',
