@@ -68,7 +68,7 @@ webhook:
   # clusters can reach only 443 and 10250.
   port: 10250
   # Calls the webhook only for pods that look like etcd, so that other pods can be deleted while no replica responds.
-  # Helm refuses an upgrade that turns this on if it finds a protected pod that does not look like etcd.
+  # Turning this on ends the protection of pods that don't look like etcd. Their EtcdGuard then reports NoSignOfEtcd.
   etcdOnly: true
 
 certificate:
