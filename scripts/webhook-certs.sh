@@ -85,10 +85,8 @@ request=''
 cleanup() {
   rm -rf "$work"
   [ -n "$request" ] || return 0
-  local flags=(--ignore-not-found)
-  # ~/.kube/kuberc can make kubectl ask for confirmation. Old versions of kubectl lack both that file and the flag.
-  if "${kubectl[@]}" delete --interactive=false --help >/dev/null 2>&1; then flags+=(--interactive=false); fi
-  "${kubectl[@]}" delete csr "$request" "${flags[@]}" >/dev/null || true
+  # ~/.kube/kuberc can make kubectl ask for confirmation.
+  "${kubectl[@]}" delete csr "$request" --ignore-not-found --interactive=false >/dev/null || true
 }
 trap cleanup EXIT
 

@@ -49,12 +49,10 @@ story_fail() {
 story_ask() {
   case "$1" in
     apply) set -- "$@" --server-side=false --force-conflicts=false ;;
-    delete) if story_has_interactive_flag; then set -- "$@" --interactive=false; fi ;;
+    delete) set -- "$@" --interactive=false ;;
   esac
   "${kubectl[@]}" "$@"
 }
-
-story_has_interactive_flag() { "${kubectl[@]}" delete --interactive=false --help >/dev/null 2>&1; }
 
 # story_quote ARGUMENT...: prints each argument after a space, quoted if a shell would interpret it.
 story_quote() {

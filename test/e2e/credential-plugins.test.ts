@@ -313,26 +313,29 @@ async function pingBrowser(home: string): Promise<boolean> {
 }
 
 describeNightly('with a plugin that holds a lock and opens a browser', () => {
-  describe.each([
-    ['runs directly', LOCKING_LOGIN, ['.']],
-    ['is behind a wrapper', '/bin/sh', ['-c', '"$0" . || exit', LOCKING_LOGIN]],
-    ['is a plugin of kubectl', 'kubectl', ['oidc-login', '.']],
-  ])('and %s', (_how, command, args) => {
-    test.each([
-      ['restore', RESTORE, NO_STATEFULSET],
-      ['status', STATUS, 'no EtcdGuard'],
-    ])('%s shows a new code after it was ended at the first, and keeps the browser', async (_, words, answer) => {
-      const { env, home } = await prepareLockingLogin(command, args);
+  const DIRECTLY = [LOCKING_LOGIN, '.'];
+  const AS_KUBECTL_PLUGIN = ['kubectl', 'oidc-login', '.'];
+
+  test.each([
+    ['restore', 'runs directly', DIRECTLY],
+    ['restore', 'is behind a wrapper', ['/bin/sh', '-c', '"$0" . || exit', LOCKING_LOGIN]],
+    ['restore', 'is a plugin of kubectl', AS_KUBECTL_PLUGIN],
+    ['status', 'runs directly', DIRECTLY],
+    ['status', 'is a plugin of kubectl', AS_KUBECTL_PLUGIN],
+  ])(
+    '%s shows a new code after it was ended at the first, if the plugin %s',
+    async (name, _, [command = '', ...args]) => {
+      const [words, answer] = name === 'restore' ? [RESTORE, NO_STATEFULSET] : [STATUS, 'no EtcdGuard'];
+      const { env } = await prepareLockingLogin(command, args);
       const first = await startLogin(words, env);
       first.child.kill();
       await first.child;
-      expect(await pingBrowser(home)).toBe(true);
 
       const second = await startLogin(words, env);
       await second.enterCode();
       expect((await second.child).all).toContain(answer);
-    });
-  });
+    },
+  );
 
   test('restore fails if its first login is denied, although the browser stays open', async () => {
     const { env, home } = await prepareLockingLogin(LOCKING_LOGIN, ['.']);

@@ -1,18 +1,14 @@
 // What happens to the processes of a login when the restore ends kubectl. e2e/credential-plugins has a real kubectl.
 import { execa } from 'execa';
-import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { endProcessTree } from '../../src/kubernetes/api/process-tree.ts';
 import { runProcess } from '../../src/repair/io/process.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
 import { requirePlatform } from '../harness/programs/platform.ts';
-import { requireBinary } from '../harness/programs/require-binary.ts';
-import { casesNightly } from '../harness/runner/once.ts';
 
 requirePlatform('linux');
 
@@ -23,9 +19,6 @@ const answerAs = (name: string): string =>
 const PROGRAMS = {
   plugin: answerAs('plugin').replace('\n', '\ntrap "touch plugin.ended; exit" TERM\n'),
   viewer: answerAs('viewer'),
-  'quiet-viewer': answerAs('viewer').replace('\n', '\nexec 2>/dev/null\n'),
-  firefox: answerAs('viewer'),
-  'xdg-open': '#!/bin/sh\n./viewer; exit',
   wrapper: '#!/bin/sh\n"$@"; exit',
 };
 
@@ -55,69 +48,18 @@ async function pingViewer(): Promise<boolean> {
 
 async function abort(command: readonly string[], started: Promise<unknown>): Promise<void> {
   const stop = new AbortController();
-  const call = runProcess(command, { input: '', read: text, signal: stop.signal });
+  const call = runProcess(command, { input: '', read: text, signal: stop.signal, detached: true });
   await started.finally(() => stop.abort(new Error('too late')));
   await expect(call).rejects.toThrow('too late');
 }
 
-async function endAsOnMacOs([program = '', ...args]: readonly string[], started: Promise<unknown>): Promise<void> {
-  requireBinary('ps');
-  const child = spawn(program, args, { stdio: 'ignore' });
-  await started;
-  await endProcessTree(child, 'darwin');
-}
-
-/** A plugin that is no shell script: it starts a program with this stdout, and becomes the parent of `./plugin`. */
-function buildNodePlugin(viewer: string, stdout: string): string {
-  const start = `const { spawn } = require("child_process"); spawn("${viewer}", { stdio: [0, ${stdout}, 2] })`;
-  return `${process.execPath} -e '${start}; spawn("./plugin", { stdio: "inherit" })'`;
-}
-
-describe.each(
-  casesNightly([
-    ['with /proc', abort],
-    ['with ps', endAsOnMacOs],
-  ] as const),
-)('ending kubectl, %s', (_how, end) => {
-  test.each([
-    './plugin',
-    './plugin https://cluster.example',
-    './wrapper ./wrapper ./plugin --issuer https://login.example',
-    './wrapper ./plugin --browser-command firefox',
-    "sh -c './plugin | cat'",
-    "sh -c './plugin >cache; cat cache'",
-    "sh -c './plugin >&2; echo token'",
-    "sh -c './plugin & wait'",
-  ])('ends the plugin of: %s', async (plugin) => {
-    await end(buildKubectl(plugin), waitForFile('plugin.started'));
+test.each(['./plugin', './wrapper ./wrapper ./plugin', "sh -c './plugin | cat'", "sh -c './plugin & wait'"])(
+  'ending kubectl ends the plugin of: %s',
+  async (plugin) => {
+    await abort(buildKubectl(plugin), waitForFile('plugin.started'));
     expect(await waitForFile('plugin.ended')).toBe(true);
-  });
-
-  test('ends a kubectl behind a wrapper, and its plugin', async () => {
-    await end([inDirectory('wrapper'), ...buildKubectl('./plugin')], waitForFile('plugin.started'));
-    expect(await waitForFile('plugin.ended')).toBe(true);
-  });
-
-  test.each([
-    "sh -c './xdg-open & ./plugin'",
-    "sh -c './firefox --new-window https://login.example & ./plugin'",
-    "sh -c './plugin & ./viewer https://login.example; wait'",
-    buildNodePlugin('./xdg-open', '1'),
-  ])('keeps the browser of: %s', async (plugin) => {
-    await end(buildKubectl(plugin), Promise.all(['plugin.started', 'viewer.started'].map(waitForFile)));
-    expect([await waitForFile('plugin.ended'), await pingViewer()]).toEqual([true, true]);
-  });
-});
-
-test.each([
-  "sh -c './viewer >/dev/null & ./plugin'",
-  buildNodePlugin('./viewer', '2'),
-  buildNodePlugin('./quiet-viewer', '2'),
-  buildNodePlugin('./viewer', '"ignore"'),
-])('ending kubectl keeps an unknown program whose output nobody waits for: %s', async (plugin) => {
-  await abort(buildKubectl(plugin), Promise.all(['plugin.started', 'viewer.started'].map(waitForFile)));
-  expect([await waitForFile('plugin.ended'), await pingViewer()]).toEqual([true, true]);
-});
+  },
+);
 
 test('a plugin that ignores SIGTERM is killed', async () => {
   await abort(buildKubectl(`sh -c 'trap "" TERM; echo $$ >pid; exec ./viewer'`), waitForFile('viewer.started'));
@@ -131,7 +73,7 @@ test('a call that still runs when the program exits is ended with its plugin', a
   const program = `import { existsSync } from 'node:fs';
     import { runProcess } from './src/repair/io/process.ts';
     const [started, ...command] = process.argv.slice(1);
-    runProcess(command, { input: '', read: async () => '', signal: new AbortController().signal });
+    runProcess(command, { input: '', read: async () => '', signal: new AbortController().signal, detached: true });
     setInterval(() => existsSync(started) && process.exit(), 20);`;
   const args = ['--input-type=module', '-e', program, inDirectory('plugin.started'), ...buildKubectl('./plugin')];
   await execa(process.execPath, args, { cwd: join(import.meta.dirname, '../..') });

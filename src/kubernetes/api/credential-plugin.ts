@@ -9,6 +9,7 @@ import { getErrorCode } from '../../text/error.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { redactSecrets } from '../../text/secrets.ts';
 import { ApiError } from './api.ts';
+import { endProcess } from './end-process.ts';
 import {
   formatExecInfo,
   isUnexpired,
@@ -18,7 +19,6 @@ import {
 } from './exec-credential.ts';
 import type { ClusterAccess, LoginStreams, PluginConfig } from './kube-config.ts';
 import { readUntilExit } from './process-output.ts';
-import { endProcessTree } from './process-tree.ts';
 
 type Authenticator = Parameters<KubeConfig['addAuthenticator']>[0];
 
@@ -71,7 +71,7 @@ export class PluginRunner {
 
   /** Ends the plugin, if one is running. */
   close(): void {
-    if (this.#running !== null) void endProcessTree(this.#running.child);
+    if (this.#running !== null) void endProcess(this.#running.child);
   }
 
   async #logIn(plugin: PluginConfig, ca: Buffer | undefined): Promise<ExecCredential> {
@@ -133,7 +133,7 @@ export class PluginRunner {
       problem = timeout.signal.aborted
         ? `did not finish within ${PLUGIN_TIMEOUT_MS / 1_000} s, the limit without a terminal`
         : describeSpawnError(plugin, error);
-      await endProcessTree(child);
+      await endProcess(child);
     } finally {
       unsubscribe();
       clearTimeout(timer);

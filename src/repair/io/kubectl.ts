@@ -71,13 +71,7 @@ export class Kubectl implements RepairKubernetes {
    * allowlist of credential plugins.
    */
   async delete(args: readonly string[], body?: object, onStderr?: (chunk: string) => void): Promise<void> {
-    try {
-      await this.run(['delete', ...args, '--interactive=false'], body, onStderr);
-    } catch (error) {
-      if (!(error instanceof ProcessError && error.message.includes('unknown flag: --interactive'))) throw error;
-      // This kubectl has sent no request, and is too old to read a kuberc.
-      await this.run(['delete', ...args], body, onStderr);
-    }
+    await this.run(['delete', ...args, '--interactive=false'], body, onStderr);
   }
 
   protected async get<T>(...args: readonly string[]): Promise<T> {

@@ -33,13 +33,16 @@ export class KubectlLogin {
   static async start(kubectl: readonly string[], streams: Streams): Promise<KubectlLogin> {
     const { isTerminal, stop, err } = streams;
     const timeout = AbortSignal.timeout(TIMEOUT_WITHOUT_TERMINAL_MS);
-    const signal = isTerminal.stdin || isTerminal.stderr ? stop : AbortSignal.any([stop, timeout]);
+    const hasTerminal = isTerminal.stdin || isTerminal.stderr;
+    const signal = hasTerminal ? stop : AbortSignal.any([stop, timeout]);
     try {
       // kubectl counts the login against this request, which by default has 32 s.
       await runProcess([...kubectl, 'version', '--request-timeout=30m'], {
         input: isTerminal.stdin ? null : '',
         read: text,
         signal,
+        // A plugin may prompt on the terminal, where Ctrl-C reaches it too.
+        detached: !hasTerminal,
         onStderr: (chunk) => err(stripVTControlCharacters(chunk)),
       });
     } catch (error) {
@@ -66,7 +69,7 @@ export class KubectlLogin {
       timer ??= setTimeout(showPrompt, PROMPT_DELAY_MS);
     };
     try {
-      return await runProcess(command, { ...options, onStderr });
+      return await runProcess(command, { ...options, onStderr, detached: true });
     } catch (error) {
       if (!(error instanceof ProcessError)) throw error;
       const failure = findLoginFailure(error);

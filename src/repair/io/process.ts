@@ -1,9 +1,9 @@
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { Readable } from 'node:stream';
 import { finished, pipeline } from 'node:stream/promises';
 import { raceWithSignal } from '../../concurrency/abort.ts';
+import { endProcess } from '../../kubernetes/api/end-process.ts';
 import { readUntilExit } from '../../kubernetes/api/process-output.ts';
-import { endProcessTree } from '../../kubernetes/api/process-tree.ts';
 import { ExpectedError, getErrorCode } from '../../text/error.ts';
 import { truncateLine } from '../../text/sanitize.ts';
 
@@ -26,22 +26,32 @@ export interface ProcessOptions<T> {
   readonly onStderr?: (chunk: string) => void;
   readonly read: (output: Readable) => Promise<T>;
   readonly signal: AbortSignal;
+  /**
+   * Runs the program in a process group of its own, which has no terminal. If the program has to be ended, its credential
+   * plugin is then ended too. A plugin that is left behind keeps the lock of its token cache, and blocks every later login.
+   */
+  readonly detached?: boolean;
 }
 
-const running = new Set<ChildProcess>();
+/** Each function ends a program that still runs. */
+const running = new Set<() => Promise<void>>();
 // After a failure, the command exits without waiting for the steps that ran in parallel.
 process.once('exit', () => {
-  for (const child of running) void endProcessTree(child);
+  for (const end of running) void end();
 });
 
-/** Runs a program, and streams to and from it. If the program has to be ended, its credential plugin is ended too. */
+/** Runs a program, and streams to and from it. */
 export async function runProcess<T>(
   [program = '', ...args]: readonly string[],
-  { input, read, signal, onStderr }: ProcessOptions<T>,
+  { input, read, signal, onStderr, detached = false }: ProcessOptions<T>,
 ): Promise<T> {
   signal.throwIfAborted();
-  const child = input === null ? spawn(program, args, { stdio: ['inherit', 'pipe', 'pipe'] }) : spawn(program, args);
-  running.add(child);
+  const child =
+    input === null
+      ? spawn(program, args, { detached, stdio: ['inherit', 'pipe', 'pipe'] })
+      : spawn(program, args, { detached });
+  const end = (): Promise<void> => endProcess(child, detached);
+  running.add(end);
   const ended = new Promise<number | Error | null>((resolve) => child.once('exit', resolve).once('error', resolve));
   const stdout = readUntilExit(child, child.stdout);
   const stderr = readUntilExit(child, child.stderr);
@@ -63,8 +73,8 @@ export async function runProcess<T>(
   } finally {
     stdout.destroy();
     stderr.destroy();
-    await endProcessTree(child);
-    running.delete(child);
+    await end();
+    running.delete(end);
   }
 }
 

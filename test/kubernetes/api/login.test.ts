@@ -88,11 +88,12 @@ test('closing the client ends its plugin', async () => {
   expect(await readFile(join(directory.path, 'ended'), 'utf8')).toBe('yes\n');
 });
 
-const WRAPPED_PLUGIN = `sh -c 'trap "echo yes >ended; exit" TERM; echo yes >started; while [ -e started ]; do sleep 0.05; done'; exit`;
+const WAITING_PLUGIN =
+  'trap "echo yes >ended; exit" TERM; echo yes >started; while [ -e started ]; do sleep 0.05; done';
 
-test.each(['a closed client', 'a signal', 'the time limit'])('%s ends a plugin behind a wrapper', async (cause) => {
+test.each(['a closed client', 'a signal', 'the time limit'])('%s ends the plugin', async (cause) => {
   const { streams, stop } = captureOutput();
-  const api = await connect(buildPluginUser(WRAPPED_PLUGIN), streams);
+  const api = await connect(buildPluginUser(WAITING_PLUGIN), streams);
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   void api.logIn();
   await vi.waitFor(() => readFile(join(directory.path, 'started')), 8_000);

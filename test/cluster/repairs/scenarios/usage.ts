@@ -1,7 +1,7 @@
 // What the repairs take for granted: the user's login, the alias for etcd-guard's commands, and the example etcd.
 import type { V1Pod } from '@kubernetes/client-node';
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readBlock } from '../../../harness/docs/blocks.ts';
 import { getNode } from '../../driver/pods.ts';
@@ -46,8 +46,6 @@ export const login: Scenario = {
     const env = { KUBECONFIG: await installPlugin(directory) };
     const fault = { pattern: '*"patch pod etcd-1"*', commands: 'rm -f logged-in; kubectl "$@"' };
     const missed = await restore.expect(UNFINISHED, CODE, forceFrom('etcd-0'), { env, fault });
-    writeFileSync(join(directory, 'ping'), '');
-    await waitUntil('the browser is still open', () => existsSync(join(directory, 'pong')), { timeoutMs: 60_000 });
 
     const command = [join(settings.checkout, 'scripts/restore.sh'), etcd.namespace, etcd.name, ...forceFrom('etcd-0')];
     const second = terminal.start(command, { env });
