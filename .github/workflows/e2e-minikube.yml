@@ -100,15 +100,15 @@ jobs:
           - name: etcd-guard's pods
             cluster: guard-rollout missing-image certificate guard-down
           - name: auto-protect
-            cluster: auto-protect-tls opt-out namespace-label scale-to-zero deletion-protection tutorial
+            cluster: auto-protect-tls opt-out namespace-label scale-to-zero deletion-protection only-copy tutorial
           - name: hardening
             cluster: observing own-certificate hardening host-network
           - name: judge
             cluster: judge
           - name: repairs 1
-            repairs: interrupted earlier volumes credentials declined silent split pull passwordless deleted data-only
+            repairs: interrupted volumes credentials declined silent split pull passwordless deleted data-only
           - name: repairs 2
-            repairs: crashing unannounced stale killed previous latest hook guessed tools quota recovery audit-forward
+            repairs: crashing unannounced stale killed hook guessed tools quota recovery audit-forward
           - name: repairs 3
             repairs: snapshot members wal replaced colleague ordered missing digests context lost-password doomed-storage
           - name: repairs 4

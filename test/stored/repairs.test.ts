@@ -93,6 +93,16 @@ describe.each(listRepairs('restores.yaml', restoreSchema))(
       const kept = simulated.pods.map(({ disk }) => disk.get(`/v/data.before-${id}/member/snap`));
       expect(kept).toEqual([OLD, OLD, OLD]);
     });
+
+    if (phase !== 'check') return;
+
+    test('is undone after that release has finished it', async () => {
+      const simulated = load();
+      simulated.annotations = {};
+      for (const pod of simulated.pods) Object.assign(pod, { image: IMAGE, isRunning: true });
+      expect(await runRestore(simulated, { kind: 'undo' }, { force: true })).toMatchObject({ exitCode: 0 });
+      expectMembers(simulated, OLD);
+    });
   },
 );
 

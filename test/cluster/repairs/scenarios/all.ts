@@ -4,7 +4,7 @@ import { authorities, credentials } from './credentials.ts';
 import { colleague, context, crashing, deleted, silent } from './disturbances.ts';
 import { doomedStorage } from './doomed-storage.ts';
 import { digests, pull, tools } from './images.ts';
-import { earlier, interrupted, latest, previous } from './interruptions.ts';
+import { interrupted } from './interruptions.ts';
 import { ordered, wal } from './layouts.ts';
 import { lostPassword } from './lost-password.ts';
 import { members, missing } from './maintenance.ts';
@@ -29,8 +29,6 @@ export const SCENARIOS: readonly Scenario[] = [
   lostPassword,
   dataOnly,
   snapshot,
-  earlier,
-  latest,
   unannounced,
   members,
   shrink,
@@ -62,7 +60,6 @@ export const SCENARIOS: readonly Scenario[] = [
   stray,
   configured,
   silent,
-  previous,
   colleague,
   split,
   hook,
