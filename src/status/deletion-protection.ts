@@ -13,10 +13,10 @@ import {
   listRecordedClaims,
   type RecordedClaim,
 } from '../kubernetes/guards/deletion-protection.ts';
-import { PROTECT_LABEL } from '../kubernetes/guards/protection.ts';
 import type { Protection } from '../kubernetes/guards/unprotected-pods.ts';
 import { findManagingTool } from '../objects/managing-tool.ts';
 import { toSentence } from '../text/sentence.ts';
+import { PROTECT_LABEL } from '../objects/protect-label.ts';
 import type { UnprotectedClaims } from './accepted-condition.ts';
 import type { GuardSnapshot } from './observation.ts';
 

@@ -1,6 +1,6 @@
 import type { GuardedCluster, NewReservation } from '../../src/webhook/admission/guard-source.ts';
 
-type LedgerPort = Pick<GuardedCluster, 'reservations' | 'reserve' | 'confirmReservation' | 'endReservations'>;
+type LedgerPort = Pick<GuardedCluster, 'reservations' | 'reserve' | 'confirmReservation' | 'reportRound'>;
 
 interface Entry extends NewReservation {
   readonly pod: string;
@@ -41,7 +41,7 @@ export class FakeLedger {
         own.isConfirmed = true;
         return 'persisted';
       },
-      endReservations: () => false,
+      reportRound: () => false,
     };
   }
 

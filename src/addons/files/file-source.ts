@@ -167,7 +167,7 @@ function buildFileGuard(
           return release === 'conflict' ? release : { release: async () => release() };
         },
         confirmReservation: async () => (ledger.confirm(pod ?? NO_POD, readAt) ? 'persisted' : 'conflict'),
-        endReservations(answers, view) {
+        reportRound(answers, view) {
           // A reservation ends once its member has been silent and is healthy again. A member that timed out while this
           // process was busy may have been up all along, so counting it as silent would end its reservation too early.
           const allAnswered = ![...answers.values()].some(({ kind }) => kind === 'silent');

@@ -49,5 +49,5 @@ export async function pollCluster(guard: FileGuard): Promise<void> {
   // Read the ledger again after the answers, so that reservations made in the meantime count.
   const { reservations } = guard.getCluster(null);
   const view = buildClusterView({ ...cluster, reservations }, answers);
-  cluster.endReservations(answers, await checkByReadsIfInDoubt(cluster, { answers, view }, MEMBER_TIMEOUT_MS));
+  cluster.reportRound(answers, await checkByReadsIfInDoubt(cluster, { answers, view }, MEMBER_TIMEOUT_MS));
 }

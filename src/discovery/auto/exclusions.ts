@@ -1,6 +1,7 @@
 import type { AnyObject } from '../../objects/metadata.ts';
 import type { Pod } from '../../objects/pod.ts';
-import { PROTECT_LABEL, type ReconcileResult } from './findings.ts';
+import { PROTECT_LABEL } from '../../objects/protect-label.ts';
+import type { ReconcileResult } from './findings.ts';
 import { isTerminating, type NamespaceState } from './namespace-state.ts';
 
 /** These namespaces are never protected, so that Kubernetes and etcd-guard can always repair themselves. */

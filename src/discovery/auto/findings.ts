@@ -7,12 +7,7 @@ import type { EtcdAccess } from '../../decision/situation.ts';
 import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
-
-/**
- * The label that turns protection on for a namespace. The value `disabled` excludes a namespace, StatefulSet or
- * Service.
- */
-export const PROTECT_LABEL = 'etcd-guard.io/protect';
+import { PROTECT_LABEL } from '../../objects/protect-label.ts';
 
 const formatOptOutCommand = ({ kind, namespace, name }: ObjectReference): string =>
   `kubectl label ${kind.toLowerCase()} ${name} -n ${namespace} ${PROTECT_LABEL}=disabled`;

@@ -8,7 +8,8 @@ import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { Json } from '../../text/json.ts';
 import type { RecordEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
-import { buildProtectionEndedEvent, PROTECT_LABEL } from './findings.ts';
+import { PROTECT_LABEL } from '../../objects/protect-label.ts';
+import { buildProtectionEndedEvent } from './findings.ts';
 import { REQUEST_TIMEOUT_MS } from './namespace-state.ts';
 
 export interface WriterContext {

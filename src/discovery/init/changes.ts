@@ -4,9 +4,9 @@ import type { KubernetesObject } from '../../kubernetes/api/api.ts';
 import { isAutoMade } from '../../kubernetes/guards/auto-made.ts';
 import { policy as policySchema } from '../../kubernetes/guards/schema.ts';
 import { getField, toRecord, type Json } from '../../text/json.ts';
-import { PROTECT_LABEL } from '../auto/findings.ts';
 import { listReleasedPolicyFields } from '../auto/guard-object.ts';
 import { getLastApplied } from '../last-applied.ts';
+import { PROTECT_LABEL } from '../../objects/protect-label.ts';
 import type { EtcdNamespace, ExistingGuard } from './read-namespaces.ts';
 
 /** What the fields mean if they are missing, for those that have no default in the CRD. */

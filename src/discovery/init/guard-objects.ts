@@ -3,6 +3,7 @@ import { getLastApplied, isAppliedServerSide } from '../last-applied.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
 import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
 import { parseNamespace, type Namespace } from '../../objects/kinds.ts';
+import { PROTECT_LABEL } from '../../objects/protect-label.ts';
 
 /** Builds the objects that protect a cluster, in the order in which they must be applied. */
 export function buildGuardObjects(cluster: DiscoveredCluster, members: MembersSpec, policy: Json): readonly Json[] {
@@ -68,4 +69,4 @@ export function buildNamespace(name: string, labels: Json, live: Namespace | nul
 }
 
 /** The namespace label that enables the webhook. */
-export const PROTECTED_NAMESPACE_LABELS = { 'etcd-guard.io/protect': 'enabled' };
+export const PROTECTED_NAMESPACE_LABELS = { [PROTECT_LABEL]: 'enabled' };

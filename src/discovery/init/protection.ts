@@ -8,6 +8,7 @@ import { CLIENT_PORT, findClientUrl, listensOnlyLocally } from '../client-url.ts
 import type { DiscoveredCluster } from '../clusters.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
+import { PROTECT_LABEL } from '../../objects/protect-label.ts';
 import { buildBudget, readDisruptionBudgets } from './budget.ts';
 import { describePolicyChanges, getKeptPolicy, withReleasedFields } from './changes.ts';
 import { buildGuardObjects } from './guard-objects.ts';
@@ -144,9 +145,9 @@ function findObstacle({ members, selector }: DiscoveredCluster, namespace: EtcdN
 }
 
 function describeExcludedNamespace({ name, object }: EtcdNamespace): string {
-  const isLabelled = object?.metadata.labels?.['etcd-guard.io/protect'] !== undefined;
+  const isLabelled = object?.metadata.labels?.[PROTECT_LABEL] !== undefined;
   const undo = isLabelled
-    ? `; the namespace has the label now, so remove it: kubectl label namespace ${name} etcd-guard.io/protect-`
+    ? `; the namespace has the label now, so remove it: kubectl label namespace ${name} ${PROTECT_LABEL}-`
     : '';
   return `${name} must not be protected: while etcd-guard does not answer, many of its pods could not be evicted, and the cluster could not repair itself. Run this etcd in a namespace of its own${undo}`;
 }

@@ -237,10 +237,9 @@ export class ClusterReader {
       reserve: (entry) => (target === NO_TARGET ? rejectWrite() : this.#ledger.reserve(snapshot, target, entry)),
       confirmReservation: () => this.#ledger.confirm(snapshot, target.uid),
       ...(decisionGuard.neverSawQuorum && { recordQuorum: () => this.#ledger.recordQuorum(snapshot) }),
-      endReservations: (_answers, view) => {
+      reportRound: (_answers, view) => {
         this.#context.onView(decisionGuard, view);
-        // Report that no reservation has ended. In Kubernetes, a reservation ends when it expires or its pod is
-        // deleted, never because of etcd's answers.
+        // In Kubernetes, a reservation ends when it expires or its pod is deleted, never because of etcd's answers.
         return false;
       },
     };
@@ -335,7 +334,7 @@ export function buildEmptyCluster({ object, guard, problem }: ParsedGuardObject)
     reservations: [],
     reserve: rejectWrite,
     confirmReservation: () => Promise.resolve('conflict'),
-    endReservations: () => false,
+    reportRound: () => false,
   };
 }
 

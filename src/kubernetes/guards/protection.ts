@@ -12,6 +12,7 @@ import {
   API_TIMEOUT_MS,
 } from '../api/api.ts';
 import { NAMESPACES, VALIDATING_WEBHOOKS } from '../api/resources.ts';
+import { PROTECT_LABEL } from '../../objects/protect-label.ts';
 
 // Reads etcd-guard's webhook configuration to find out which requests the API server sends to etcd-guard for review.
 
@@ -80,8 +81,6 @@ export interface WebhookScope {
   /** etcd-guard's webhooks. If empty, the API server sends no requests. */
   readonly webhooks: readonly Webhook[];
 }
-
-export const PROTECT_LABEL = 'etcd-guard.io/protect';
 
 const MATCH_ALL_RULE = { apiGroups: ['*'], operations: ['*'], resources: ['*'] };
 /** Selects the protected namespaces. Users set the value `enabled`, and etcd-guard itself sets `auto`. */

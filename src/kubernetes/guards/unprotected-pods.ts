@@ -6,12 +6,12 @@ import {
   isClosedByName,
   filtersForEtcdPods,
   findNamespaceGap,
-  PROTECT_LABEL,
   type NamespaceLabels,
   type WebhookScope,
   type ProtectionGap,
 } from './protection.ts';
 import { NAMESPACES } from '../api/resources.ts';
+import { PROTECT_LABEL } from '../../objects/protect-label.ts';
 
 /**
  * The label that users are advised to add so that a pod or a PVC looks like etcd. Any label with the value `etcd` would

@@ -1,9 +1,9 @@
 /* Finds the PVCs that the policy of deletion protection may keep until the EtcdGuard's status shows their member's removal. */
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import { claimLooksLikeEtcd } from '../../kubernetes/guards/fails-closed.ts';
-import { PROTECT_LABEL } from '../../kubernetes/guards/protection.ts';
 import { SUGGESTED_LABEL } from '../../kubernetes/guards/unprotected-pods.ts';
 import type { Claim } from '../../repair/objects.ts';
+import { PROTECT_LABEL } from '../../objects/protect-label.ts';
 
 /**
  * Returns the arguments of the kubectl commands after which the policy leaves the PVC to the webhook, which asks etcd.

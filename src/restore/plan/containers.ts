@@ -4,6 +4,7 @@
  * admits them if it admits the member.
  */
 import type { Container, Pod } from '../../repair/objects.ts';
+import { PROTECT_LABEL } from '../../objects/protect-label.ts';
 import type { Member } from './members.ts';
 import { refuse } from './refusals.ts';
 import { VOLUMES } from './settings.ts';
@@ -118,7 +119,7 @@ export function buildScratchPod(member: Member, name: string, images: Images, re
       name,
       labels: {
         [SCRATCH_LABEL]: 'true',
-        'etcd-guard.io/protect': 'disabled',
+        [PROTECT_LABEL]: 'disabled',
         'sidecar.istio.io/inject': 'false',
         'kuma.io/sidecar-injection': 'disabled',
       },

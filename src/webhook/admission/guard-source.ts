@@ -118,11 +118,10 @@ export interface GuardedCluster {
    */
   readonly recordQuorum?: () => Promise<'recorded' | 'conflict'>;
   /**
-   * Called after each round that queried all members. With guards from files, it ends reservations based on etcd's
-   * answers. In Kubernetes, it does not end any reservation. Returns true if any of `reservations` has ended, in which
-   * case the review has to call `GuardSource.read` again.
+   * Passes on the result of a round that queried all members, for the status. With guards from files, those answers can
+   * also end reservations. Returns true if any has ended, in which case the review has to call `GuardSource.read` again.
    */
-  endReservations(answers: ReadonlyMap<string, Answer>, view: ClusterView): boolean;
+  reportRound(answers: ReadonlyMap<string, Answer>, view: ClusterView): boolean;
 }
 
 /** A ledger entry to be written for the target. */

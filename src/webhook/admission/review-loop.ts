@@ -51,10 +51,8 @@ export interface ReviewKind<R extends ReviewSnapshot, S extends Evidence, Result
   decide(situation: S, snapshot: R): QueryStep | ProofStep | CustomStep<S> | Conclusion<Result>;
   /** Called after each round, even one that the deadline cut short. */
   onAnswers?(situation: S): void;
-  /**
-   * True if etcd's answers show that the read from Kubernetes was incomplete and must be repeated.
-   */
-  needsReread?(situation: S, cluster: GuardedCluster, view: ClusterView): boolean;
+  /** Widens the next read from Kubernetes, and returns true, if etcd's answers show that the last one was incomplete. */
+  widenReadIfIncomplete?(situation: S, cluster: GuardedCluster, view: ClusterView): boolean;
   /** True if a denial may need the StatefulSets for its advice, although no pod is missing or terminating. */
   needsStatefulSets?(situation: S, view: ClusterView): boolean;
 }
@@ -156,8 +154,8 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
     if (await this.#recordFirstQuorum(cluster, view)) return 'reread';
     // Only a round that queried every member may end reservations. Other rounds skip the members that timed out
     // earlier and report them as silent. That information may be older than the reservations.
-    if (queriesAllMembers && cluster.endReservations(answers, view)) return 'reread';
-    return this.#kind.needsReread?.(situationWithAnswers, cluster, view) === true
+    if (queriesAllMembers && cluster.reportRound(answers, view)) return 'reread';
+    return this.#kind.widenReadIfIncomplete?.(situationWithAnswers, cluster, view) === true
       ? 'reread'
       : this.#withStatefulSets(cluster, situationWithAnswers, view);
   }

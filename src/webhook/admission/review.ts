@@ -203,8 +203,8 @@ class PodReview implements PodReviewKind {
     this.#lastKnownState.record(situation);
   }
 
-  /** True if the pods were read by name and a missed pod could change the verdict. The next read then lists them. */
-  needsReread({ answers, target }: Situation, cluster: GuardedCluster, view: ClusterView): boolean {
+  /** Makes the next read list the pods if they were read by name, and a missed pod could change the verdict. */
+  widenReadIfIncomplete({ answers, target }: Situation, cluster: GuardedCluster, view: ClusterView): boolean {
     if (cluster.mayLackPods !== true) return false;
     // If voters were lost, all pods are needed: their StatefulSets determine how many voters are expected.
     if (allMembersAnswer(view, answers?.get(target.name)) && !hasLostVoters(cluster, view)) return false;

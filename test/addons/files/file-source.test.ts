@@ -53,7 +53,7 @@ async function observe({ getCluster }: ReturnType<typeof createSourceWith>): Pro
   const cluster = getCluster('etcd-0');
   const { etcd, endpoints } = cluster;
   const answers = await etcd.ask(endpoints, 0);
-  return cluster.endReservations(answers, buildClusterView(cluster, answers));
+  return cluster.reportRound(answers, buildClusterView(cluster, answers));
 }
 
 async function createWithReservation() {

@@ -138,7 +138,7 @@ class SimulatedCluster {
     const cluster = guard?.getCluster(null);
     if (cluster === undefined) return;
     const answers = await cluster.etcd.ask(cluster.endpoints, 2_000);
-    cluster.endReservations(answers, buildClusterView(cluster, answers));
+    cluster.reportRound(answers, buildClusterView(cluster, answers));
   }
 
   #check(): void {
