@@ -87,7 +87,7 @@ export function findUnannouncedEffects(text: string): readonly string[] {
   return listCommands(text).flatMap(({ command, index }) => {
     if (READS.some((pattern) => pattern.test(command))) return [];
     // With the name of an etcd cluster, init prints only that cluster's manifests.
-    if (/etcd-guard init \w\S* -n \S+ \| $/.test(text.slice(0, index))) return [];
+    if (/(?:etcd-guard |formatGuardCommand\(`)init \w\S* -n \S+ \| $/.test(text.slice(0, index))) return [];
     // The copies only add access. test/e2e/manual/network-policy.test.ts checks that.
     if (command === 'kubectl apply -f -' && /kubectl get networkpolicies .* \| $/.test(text.slice(0, index))) return [];
     if (SELECTS.test(command)) return [`${command}: may select objects of other workloads`];

@@ -25,7 +25,7 @@ describe.each(HELM_MAJORS)('with Helm %d, null', (major) => {
   test.each<Release>([
     { set: ['resources.limits.cpu=null', 'resources.requests.ephemeral-storage=null'] },
     { values: { resources: { limits: { cpu: null }, claims: null } } },
-    { values: { affinity: { nodeAffinity: null, podAntiAffinity: null } } },
+    { values: { affinity: { nodeAffinity: null } } },
   ])('is the same as no value in %j', async ({ values = {}, set = [] }) => {
     const common = ['controlPlane.enabled=true'];
     expect(await render({ values, set: [...common, ...set] })).toEqual(await render({ set: common }));

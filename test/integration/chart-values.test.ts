@@ -109,13 +109,10 @@ describe('the value networkPolicy.metricsFrom', () => {
 describe('the value affinity', () => {
   const AFFINITY = 'spec.template.spec.affinity';
 
-  test.each([null, { nodeAffinity: {} }, { podAntiAffinity: null }])(
-    '%j keeps the default anti-affinity',
-    async (affinity) => {
-      const { pod } = workload(await renderDeployment({ affinity }));
-      expect(pod.affinity).toHaveProperty('podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution.length', 2);
-    },
-  );
+  test.each([null, { nodeAffinity: {} }])('%j keeps the default anti-affinity', async (affinity) => {
+    const { pod } = workload(await renderDeployment({ affinity }));
+    expect(pod.affinity).toHaveProperty('podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution.length', 2);
+  });
 
   test.each([{}, { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'rack' }] }])(
     'with the podAntiAffinity %j replaces it',
@@ -123,6 +120,10 @@ describe('the value affinity', () => {
       expect(await renderDeployment({ affinity: { podAntiAffinity } })).toHaveProperty(AFFINITY, { podAntiAffinity });
     },
   );
+
+  test('with the podAntiAffinity null has none', async () => {
+    expect(await renderDeployment({ affinity: { podAntiAffinity: null } })).toHaveProperty(AFFINITY, null);
+  });
 });
 
 test("an object's own annotations win over the common ones, and reach no other object", async () => {

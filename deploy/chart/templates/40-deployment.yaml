@@ -89,7 +89,7 @@ spec:
                   - key: kubernetes.azure.com/agentpool
                     operator: Exists
         {{- end }}
-        {{- if not (hasKey $affinity "podAntiAffinity") }}
+        {{- if not (hasKey (.Values.affinity | default dict) "podAntiAffinity") }}
         # Prefer different nodes and zones. On a cluster of one node, both replicas run there.
         # There are no topologySpreadConstraints: one for zones would disable the others on nodes without a zone label.
         # Without any, the scheduler's default constraints apply, which spread the pods of each ReplicaSet.

@@ -360,7 +360,7 @@ const OTHER_REASONS: Explanations = {
   NamespaceOptedOut: [
     'deletion protection covers no PVC',
     'Deletion protection is on, but the namespace has the label etcd-guard.io/protect=disabled, which ends all protection in it. Its PVCs and the namespace itself can be deleted.',
-    'To protect etcd again: `kubectl label namespace NS --overwrite etcd-guard.io/protect=enabled`.',
+    'To protect the whole namespace again: `kubectl label namespace NS --overwrite etcd-guard.io/protect=enabled`.',
   ],
   NoClaimRecorded: [
     'deletion protection covers no PVC',
