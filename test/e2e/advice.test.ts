@@ -8,6 +8,7 @@ import { GuardedCluster } from '../harness/installations/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
 import { fillIn } from '../harness/docs/blocks.ts';
+import { listDenialCommands } from '../harness/docs/denial-commands.ts';
 import { readPage } from '../harness/docs/pages.ts';
 import { listRunbookCommands, listRunbooks } from '../harness/docs/runbook-commands.ts';
 import { RunbookShell } from '../harness/docs/runbook-shell.ts';
@@ -15,9 +16,13 @@ import { StatefulEtcd } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 
 const COMMANDS = listRunbooks().flatMap((file) => listRunbookCommands(file).map((line) => [file, line] as const));
-const REFUSED_PAGE = readPage('docs/operate/refused.md');
-/** The read-only commands of that page. */
-const LOOKS = new Set(REFUSED_PAGE.match(/(?<=`)kubectl (get|describe|logs|exec [^`]+ status) [^`]+/g));
+const PAGE_COMMANDS = readPage('docs/operate/refused.md').match(/(?<=`)kubectl [^`]+/g) ?? [];
+/** The read-only commands of that page, and of what explain prints for a denial. */
+const LOOKS = new Set(
+  [...listDenialCommands(), ...PAGE_COMMANDS].filter((line) =>
+    /^kubectl (get|describe|logs|exec .+ status) /.test(line),
+  ),
+);
 COMMANDS.push(...Array.from(LOOKS, (line) => ['refused.md', line] as const));
 /** These need a pod of etcd-guard. The scenario `runbooks` of test/cluster/repairs runs them. */
 const LEFT_OUT = /^kubectl -n etcd-guard (describe pod|exec) /;

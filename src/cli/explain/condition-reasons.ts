@@ -32,7 +32,7 @@ const WITH_CREDENTIALS = `Credentials would add leadership transfers, alarms, th
 const SEE_NEEDS_SECRETS = 'If the condition Accepted has the reason NeedsSecrets, see NeedsSecrets instead.';
 
 const ROLLOUT_HELD = 'a rollout or a scale-down is blocked';
-export const RETRY_STEP = `Make the controller retry at once, instead of in up to 17 minutes: \`${formatRetryCommand({ namespace: 'NS', name: 'POD' })}\`.`;
+const RETRY_STEP = `Make the controller retry at once, instead of in up to 17 minutes: \`${formatRetryCommand({ namespace: 'NS', name: 'POD' })}\`.`;
 
 /** Explains a rollout that is held up by a denial with this reason. */
 function explainHeldRollout(reason: DenialReason, cause: string): Explanations[string] {
@@ -234,7 +234,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
     "A run of `etcd-guard replace` is still in progress, or was interrupted. The StatefulSet's annotation etcd-guard.io/replace records it.",
     'If the replacement is still running, wait for it.',
     `Otherwise run the same command again ${ON_OWN_MACHINE}, which finishes the replacement. To see that command: \`${formatGuardCommand('status -A')}\`.`,
-    "Until then, don't add or remove members, and don't change the StatefulSet.",
+    "Until the replacement has finished, don't add or remove members, and don't change the StatefulSet.",
     `If etcd loses its quorum meanwhile, recover that first: ${formatRepairLink('the-quorum-is-lost')}.`,
   ],
   NotAllVotersHealthy: [

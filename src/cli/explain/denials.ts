@@ -219,7 +219,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     ],
     [
       '… the last good copy …',
-      'The request would delete data that the other voters may not have, because they have a lower raft index or another cluster id. No policy setting allows that.',
+      "The request would delete data that the other voters may not have, because they have a lower raft index or another cluster id. Neither policy.unknown: Allow nor policy.quorum: Warn allows that. With policy.shutdown: Allow, etcd's own operator only gets a warning, unless the data is on a PVC with deletion protection.",
       `If the other members came back empty, keep this data and restore etcd from it: ${formatRepairLink('a-survivor-has-the-data')}.`,
       `Don't suspend the EtcdGuard unless you restored or recreated the cluster on purpose. ${SUSPEND_WARNING}. If you did so on purpose, set spec.suspend: true in the EtcdGuard, retry, and then set it back to false. For a PVC with deletion protection, use break-glass instead.`,
       'If the message names a CORRUPT alarm instead, see CorruptAlarm.',

@@ -2,9 +2,15 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { renderTable } from '../../../scripts/monitoring/tables.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
-import { DENIALS } from '../../../src/cli/explain/denials.ts';
+import { DENIALS, type DenialCase } from '../../../src/cli/explain/denials.ts';
 import { LOST_NODE_STEP, LOST_QUORUM_NODES_STEP, SEE_REPLACEMENT_STEPS } from '../../../src/cli/explain/replacement.ts';
-import { FAILURE_REASONS, RETRY_STEP } from '../../../src/cli/explain/condition-reasons.ts';
+import { FAILURE_REASONS } from '../../../src/cli/explain/condition-reasons.ts';
+import {
+  listStepsBeyondCondition,
+  listStepsBeyondDenial,
+  STEPS_BEYOND_DENIAL,
+  STEPS_IN_CONDITION,
+} from './page-steps.ts';
 
 const DOCS = new URL('../../../docs/', import.meta.url);
 
@@ -23,24 +29,13 @@ async function readPart(page: string, part: RegExp, made: string): Promise<strin
   return part.exec(await read(page))?.[0];
 }
 
-/** The steps as a list, with links where the command line has words. */
-function formatBullets(steps: readonly string[]): string {
-  return steps.map((step) => `- ${addLinks(step)}`).join('\n');
-}
-
 const LOST_NODE_LINK = "If a member's node is down, see [Repair etcd](../repair/README.md).";
-const BREAK_GLASS_COMMAND = /`kubectl annotate (pod|pvc) [^`]+break-glass=[^`]+`, then retry .+/g;
 
 /** `explain` spells out the procedures. A page links to their homes instead. */
 function addLinks(text: string): string {
   return text
-    .replaceAll(RETRY_STEP, '[Make the controller retry](../operate/operating.md#a-rollout-is-held-up).')
     .replaceAll(LOST_NODE_STEP, LOST_NODE_LINK)
     .replaceAll(LOST_QUORUM_NODES_STEP, LOST_NODE_LINK)
-    .replaceAll(
-      BREAK_GLASS_COMMAND,
-      (_, kind) => `use [break-glass](../operate/overrides.md#break-glass) on the ${kind === 'pvc' ? 'PVC' : 'pod'}.`,
-    )
     .replaceAll(/docs\/(([\w/-]+\.md)[#\w-]*)/g, '[$2](../$1)')
     .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](../repair/members.md#replace-a-member)')
     .replaceAll(
@@ -114,12 +109,14 @@ function formatRows(table: readonly Explanation[]): readonly (readonly string[])
 }
 
 function formatRow(explanation: Explanation, meaning: string): readonly string[] {
-  const { source, outcome, next } = explanation;
+  const { reason, source, outcome, next } = explanation;
   const cells = [
     formatFirstCell(explanation),
     outcome.replace(` (${source})`, ''),
     addLinks(meaning),
-    ...(isInReasonColumn(explanation) ? [addLinks(next.join('<br>'))] : []),
+    ...(isInReasonColumn(explanation)
+      ? [addLinks(listStepsBeyondCondition(reason, next).join('<br>')) || 'None.']
+      : []),
   ];
   return cells.map((cell) => cell.replaceAll('|', String.raw`\|`));
 }
@@ -129,8 +126,8 @@ test('docs/reference/reasons.md says what explain says, or links to it', async (
   const parts = [
     INTRODUCTION,
     '## In the REASON column',
-    '`kubectl get etcdguards` shows the first of these reasons that applies. In the commands, replace words in capitals,\nsuch as NS and POD, with your own names.',
-    renderTable([...columns, 'next step'], formatRows(COLUMN_ROWS)),
+    '`kubectl get etcdguards` shows the first of these reasons that applies. Read the message of the condition first, with\n`kubectl describe etcdguard NAME -n NS`, and follow its advice. The table has only the further steps. In the commands, replace words in\ncapitals, such as NS and POD, with your own names.',
+    renderTable([...columns, 'further steps'], formatRows(COLUMN_ROWS)),
     ...[...new Set(OTHER_ROWS.map(getTitle))].flatMap((title) => [
       `## ${title}`,
       renderTable(columns, formatRows(OTHER_ROWS.filter((row) => getTitle(row) === title))),
@@ -154,32 +151,57 @@ test('no table of docs/reference/reasons.md gives two reasons the same meaning',
   }
 });
 
-test('docs/operate/refused.md says what explain says about each refusal', async () => {
+/** The page has all steps for these, because a wrong step can stop etcd or lose its data. */
+const PROCEDURES = new Set([
+  '… only some members serve TLS',
+  '… belongs to a removed member',
+  '… the last good copy …',
+]);
+
+function formatDenialItem([heading, cause, ...steps]: DenialCase): string {
+  return `- **${heading}**<br>${addLinks([cause, ...listStepsBeyondDenial(heading, steps)].join(' '))}`;
+}
+
+function formatProcedure([heading, cause, ...steps]: DenialCase): string {
+  return [`### ${heading}`, addLinks(cause), steps.map((step) => `- ${addLinks(step)}`).join('\n')].join('\n\n');
+}
+
+test('docs/operate/refused.md has each kind of denial, and what its message does not say', async () => {
   const parts = Object.entries(DENIALS).flatMap(([reason, denialKinds]) => {
     const { meaning = '', next = [] } = EXPLANATIONS.find((one) => one.reason === reason) ?? {};
-    const each = denialKinds.flatMap(([heading, cause, ...steps]) => [
-      `### ${heading}`,
-      addLinks(cause),
-      formatBullets(steps),
-    ]);
-    const title = denialKinds.length > 1 ? `**Override for any pod under ${reason}**` : '**Override**';
-    const overrides = next.map((step) => addLinks(step).replace('Override', title));
-    return [`## ${reason}`, meaning, ...each, ...overrides];
+    const items = denialKinds.filter(([heading]) => !PROCEDURES.has(heading)).map(formatDenialItem);
+    const procedures = denialKinds.filter(([heading]) => PROCEDURES.has(heading)).map(formatProcedure);
+    // The page's introduction links to the steps for break-glass.
+    const overrides = next
+      .filter((step) => !step.includes('etcd-guard.io/break-glass='))
+      .map((step) => addLinks(step).replace('Override', '**Override**'));
+    return [`## ${reason}`, meaning, items.join('\n'), ...overrides, ...procedures];
   });
   const made = parts.join('\n\n');
   expect(await readPart('operate/refused.md', /(?<=-->\n\n).*(?=\n\n## While)/s, made)).toBe(made);
 });
 
-test.each([
-  'POD has to wait',
-  "… MEMBER doesn't answer",
-  '… MEMBER has no pod',
-  'etcd cluster NAME has no leader',
-  '… Its node NODE is not Ready',
-  "etcd-guard can't reach etcd cluster NAME",
-])('docs/operate/refused.md leads from "%s", which a lost node causes, to the repairs', async (heading) => {
-  const section = (await read('operate/refused.md')).split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`));
-  expect(section).toContain(LOST_NODE_LINK);
+test('docs/operate/refused.md leads from a lost node to the repairs, before its first section', async () => {
+  const [introduction] = (await read('operate/refused.md')).split(/^## /m);
+  expect(introduction).toContain('(../repair/README.md)');
+});
+
+test('each step that is selected for a page, or left out of it, is a step of explain', () => {
+  const denialKinds = Object.values(DENIALS).flat();
+  const selections = [
+    ...Object.entries(STEPS_BEYOND_DENIAL).map(([heading, starts]) => ({
+      starts,
+      steps: denialKinds.filter(([one]) => one === heading).flatMap((kind) => kind.slice(2)),
+    })),
+    ...Object.entries(STEPS_IN_CONDITION).map(([reason, starts]) => ({
+      starts,
+      steps: FAILURE_REASONS[reason]?.slice(2) ?? [],
+    })),
+  ];
+  const unknown = selections.flatMap(({ starts, steps }) =>
+    starts.filter((start) => !steps.some((step) => step.startsWith(start))),
+  );
+  expect(unknown).toEqual([]);
 });
 
 // Kubernetes deletes the pods of a deleted Node by itself, and the StatefulSet may not have recreated them yet.

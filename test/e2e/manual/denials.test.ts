@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { parseVolumeRecords } from '../../../src/kubernetes/guards/volume-records.ts';
 import { fillIn, readBlock } from '../../harness/docs/blocks.ts';
-import { readPage } from '../../harness/docs/pages.ts';
+import { listDenialCommands } from '../../harness/docs/denial-commands.ts';
 import { RunbookShell } from '../../harness/docs/runbook-shell.ts';
 import { addMember, readMemberList } from '../../harness/etcd/member-list.ts';
 import { AutoProtected } from '../../harness/installations/auto-protected.ts';
@@ -9,7 +9,7 @@ import { allocateAddresses } from '../../harness/kubernetes/pod-processes.ts';
 import { until } from '../../harness/processes/until.ts';
 import { MISSING_IMAGE, TemplatedEtcd, type Template } from '../../harness/workloads/templated-etcd.ts';
 
-// Follows denials to the end of their repairs, with the commands that they and docs/operate/refused.md print.
+// Follows denials to the end of their repairs, with the commands that they, explain and the manual print.
 
 const POLL = { timeout: 90_000, interval: 300 };
 const ONLY_MEMBER: Template = { replicas: 1, volumes: 'emptyDirs' };
@@ -68,10 +68,9 @@ function listPrintedCommands(denial: string): readonly string[] {
   return denial.match(/(?<=^ {2}).+/gm) ?? [];
 }
 
-/** Returns the command in the text of docs/operate/refused.md that matches, with its placeholders filled in. */
+/** Returns the command of `etcd-guard explain` that matches, with its placeholders filled in. */
 function readInlineCommand(pattern: RegExp, values: Readonly<Record<string, string>> = {}): string {
-  const commands = readPage('docs/operate/refused.md').match(/(?<=`)(?:kubectl|etcdctl) [^`\n]+(?=`)/g) ?? [];
-  const command = commands.find((one) => pattern.test(one));
+  const command = listDenialCommands().find((one) => pattern.test(one));
   if (command === undefined) throw new Error(`no command matches ${pattern}`);
   return fillIn(command, { NS: etcd.namespace, NAME: 'etcd', NODE: etcd.namespace, ...values });
 }
@@ -253,7 +252,7 @@ test('deleting an ExclusiveLock ends its denials', async () => {
   await expect.poll(() => tryDelete('pod etcd-0'), POLL).toBe('');
 }, 300_000);
 
-test('the other commands of docs/operate/refused.md do what the page says', async () => {
+test('the other commands of explain and docs/operate/refused.md do what their texts say', async () => {
   await install('refused', THREE_MEMBERS);
   await waitForGuard({ spec: { policy: { quorum: 'Enforce' } } });
   const readUid = (pod: string) => kubectl(`get pod ${pod} -o jsonpath={.metadata.uid}`);
