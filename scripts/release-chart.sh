@@ -33,7 +33,9 @@ for line in "repository: $image_name" "tag: '$image_tag'" "digest: '$image_diges
   sed -i.before "/^image:/,/^\$/s|^  ${line%%:*}: .*|  $line|" "$values"
   grep -qxF "  $line" "$values" || { echo "release-chart.sh: values.yaml takes no $line" >&2; exit 1; }
 done
-rm "$values.before"
+notes="$scratch/etcd-guard/templates/NOTES.txt"
+sed -i.before 's/isPackaged := false/isPackaged := true/' "$notes"
+rm "$values.before" "$notes.before"
 while read -r file; do link_to_source "$file"; done <<<"$(find "$scratch/etcd-guard" -type f)"
 mkdir -p "$dir"
 "$helm" package "$scratch/etcd-guard" --destination "$dir" >/dev/null

@@ -13,8 +13,9 @@ test.each([
 });
 
 test("the chart's notes keep the other values wherever they set one", () => {
-  const lines = readPage('deploy/chart/templates/NOTES.txt').match(/.*--set .*/g);
-  expect(lines?.filter((line) => !line.includes('--reset-then-reuse-values'))).toEqual([]);
+  const notes = readPage('deploy/chart/templates/NOTES.txt');
+  expect(notes).toMatch(/\$upgrade := printf "helm upgrade .* --reset-then-reuse-values"/);
+  expect(notes.match(/.*--set\b.*/g)?.filter((line) => !line.startsWith('  {{ $upgrade }} '))).toEqual([]);
 });
 
 test("the advice for a condition's reason keeps the other values wherever it sets one", () => {

@@ -61,7 +61,7 @@ describe('without auto-protect', { timeout: 120_000 }, () => {
 
   test("the upgrade in the chart's notes protects it, and keeps the other values", async () => {
     expect(notes).toContain('NOT PROTECTED');
-    await upgraded.changeVersion(`${UPGRADE} ${find(/--reset-then.* autoProtect.*/, notes)}`, inject('program'));
+    await upgraded.changeVersion(find(/helm upgrade .* autoProtect.*/, notes), inject('program'));
     await expect.poll(() => showStatus(), POLL).toContain('Deletion protection keeps');
     expect(await showStatus('-A')).not.toMatch(/not protected/i);
     expect(await checkout.paste('helm get values etcd-guard -n etcd-guard')).toContain('tag: mine');

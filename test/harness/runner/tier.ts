@@ -74,6 +74,7 @@ const NIGHTLY_FILES = new Set(
     'e2e/manual/automatic-guard',
     'e2e/manual/certificates',
     'e2e/manual/changed-manifests',
+    'e2e/manual/chart-notes',
     'e2e/manual/chart-values',
     'e2e/manual/client-certificate',
     'e2e/manual/control-plane',
