@@ -1,7 +1,8 @@
 # Rendered by `npm run chart` from deploy/chart/templates/60-webhook.yaml.
 
 # While etcd-guard is down, etcd's pods and PVCs can't be deleted in protected namespaces (docs/operate/guard-down.md).
-# The following command ends that, and all other denials except those of deletion protection.
+# The following command ends that, and switches etcd-guard off in all namespaces. Even with deletion protection, the PVCs
+# of a running etcd cluster can then be deleted, and their data lost. Read that page first.
 # kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration

@@ -12,7 +12,8 @@ webhooks by their position.
 {{- $etcdClaim := include "etcd-guard.condition" (list "waits-for-guard" "etcd-guard.cel.claimWaitsForGuard") }}
 {{- $otherClaim := include "etcd-guard.negatedCondition" (list "need-not-wait-for-guard" "etcd-guard.cel.claimWaitsForGuard") }}
 # While etcd-guard is down, etcd's pods and PVCs can't be deleted in protected namespaces (docs/operate/guard-down.md).
-# The following command ends that, and all other denials except those of deletion protection.
+# The following command ends that, and switches etcd-guard off in all namespaces. Even with deletion protection, the PVCs
+# of a running etcd cluster can then be deleted, and their data lost. Read that page first.
 # kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
