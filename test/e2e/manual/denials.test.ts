@@ -88,6 +88,12 @@ async function install(namespace: string, template: Template): Promise<void> {
   });
 }
 
+/** Gives up the running member's data, without which its rollout would wait, and rolls out an image that is missing. */
+async function rollOutMissingImage(template: Template): Promise<void> {
+  await kubectl('annotate pod etcd-0 etcd-guard.io/break-glass=disposable');
+  await etcd.apply({ ...template, image: MISSING_IMAGE });
+}
+
 /** Waits until etcd-0 is another pod than before, and can't pull its image. Returns its uid. */
 function waitForImagePullBackOff(earlierUid = ''): Promise<string> {
   return until('etcd-0 lacks its image', async () => {
@@ -101,7 +107,7 @@ function waitForImagePullBackOff(earlierUid = ''): Promise<string> {
 describe('an only member on an emptyDir whose new pod lacks its image', { timeout: 300_000 }, () => {
   test('holds up neither a drain nor the corrected rollout', async () => {
     await install('parallel', ONLY_MEMBER);
-    await etcd.apply({ ...ONLY_MEMBER, image: MISSING_IMAGE });
+    await rollOutMissingImage(ONLY_MEMBER);
     const uid = await waitForImagePullBackOff();
     await run('kubectl drain parallel --delete-emptydir-data --timeout=30s');
     await run(readInlineCommand(/^kubectl uncordon/));
@@ -116,7 +122,7 @@ describe('an only member on an emptyDir whose new pod lacks its image', { timeou
   test('can be deleted by its user under OrderedReady', async () => {
     const template = { ...ONLY_MEMBER, podManagementPolicy: 'OrderedReady' } as const;
     await install('ordered', template);
-    await etcd.apply({ ...template, image: MISSING_IMAGE });
+    await rollOutMissingImage(template);
     await waitForImagePullBackOff();
     await etcd.apply(template);
     await kubectl('delete pod etcd-0 --wait=false --ignore-not-found');
@@ -126,7 +132,7 @@ describe('an only member on an emptyDir whose new pod lacks its image', { timeou
 
   test('stays after its init container has run, until the override', async () => {
     await install('restored', ONLY_MEMBER);
-    await etcd.apply({ ...ONLY_MEMBER, image: MISSING_IMAGE, hasInitContainer: true });
+    await rollOutMissingImage({ ...ONLY_MEMBER, hasInitContainer: true });
     await waitForImagePullBackOff();
     // The harness runs no init containers.
     const initContainerStatuses = [{ name: 'restore', state: { terminated: { exitCode: 0, reason: 'Completed' } } }];
@@ -239,7 +245,7 @@ test('the out-of-service taint frees the pods of a node that is powered off', as
 }, 300_000);
 
 test('deleting an ExclusiveLock ends its denials', async () => {
-  await install('locked', ONLY_MEMBER);
+  await install('locked', { ...ONLY_MEMBER, volumes: 'claims' });
   await run('kubectl label namespace locked etcd-guard.io/lock=enabled');
   await cluster.api.apply({
     apiVersion: 'etcd-guard.io/v1alpha1',

@@ -609,7 +609,7 @@ describe('the config file of a member that is down', () => {
     expect(api.calls.filter(({ plural }) => plural === 'configmaps')).toEqual([]);
   });
 
-  test('is also read for a sole voter under quorum: Warn, to warn of data loss', async () => {
+  test('is also read for a sole voter under quorum: Warn, to deny or warn of data loss', async () => {
     etcd = new FakeEtcd(['etcd-0']);
     const volumes = [{ name: 'config', configMap: { name: 'etcd-config' } }];
     const args = ['--config-file=/etc/etcd/e.yaml'];
@@ -620,6 +620,8 @@ describe('the config file of a member that is down', () => {
     source = createSource();
     expect(await getRefusal(eviction('etcd-0'))).toMatch(/^deny LeaderProtected: /);
     api.put(guardObject({ spec: { policy: { quorum: 'Warn' } } }));
+    expect(await getRefusal(eviction('etcd-0'))).toMatch(/^deny LeaderProtected: .*would be lost/);
+    api.put(guardObject({ spec: { policy: { quorum: 'Warn', deletionProtection: false } } }));
     expect((await judge(eviction('etcd-0'))).verdict).toMatchObject({
       kind: 'allow',
       warnings: [

@@ -85,8 +85,13 @@ describe('at 0 replicas, with etcd-2 gone already, the deletion of etcd-1', () =
     expect(await reviewDeletion('etcd-1')).toMatch(/^allow Suspended/);
   });
 
-  test('is allowed on emptyDirs with quorum: Warn', async () => {
+  test('is denied on emptyDirs with quorum: Warn', async () => {
     scaleToZero(onEmptyDir, { quorum: 'Warn' });
+    expect(await reviewDeletion('etcd-1')).toMatch(/^deny QuorumAtRisk/);
+  });
+
+  test('is allowed on emptyDirs with quorum: Warn and no deletion protection', async () => {
+    scaleToZero(onEmptyDir, { quorum: 'Warn', deletionProtection: false });
     expect(await reviewDeletion('etcd-1')).toMatch(/^allow Suspended/);
   });
 

@@ -170,7 +170,7 @@ describe('a review records an Event', () => {
     expect((await reviewWithEvents(unknown.source, deleteReview('etcd-0'))).told).toMatchObject([
       { type: 'Warning', reason: 'UnverifiableAllowed', action: 'Allowed' },
     ]);
-    const short = cluster({ quorum: 'Warn' });
+    const short = cluster({ quorum: 'Warn', deletionProtection: false });
     short.etcd.stop('etcd-2');
     expect((await reviewWithEvents(short.source, deleteReview('etcd-1'))).told).toMatchObject([
       { type: 'Warning', reason: 'QuorumAtRiskAllowed', action: 'Allowed' },
