@@ -6,29 +6,16 @@ import packageJson from '../../../package.json' with { type: 'json' };
 import { ROOT } from '../../deploy/manifests.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
+import { MONITORING_CRDS } from '../../harness/kubernetes/monitoring-crds.ts';
 import { findHelmBinary } from '../../harness/programs/helm.ts';
-
-const GROUP = 'monitoring.coreos.com';
 
 let api: KubeApiserver;
 let checkout: Checkout;
 
-function buildCrd(kind: string) {
-  const plural = `${kind.toLowerCase()}s`;
-  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
-  const versions = [{ name: 'v1', served: true, storage: true, schema }];
-  return {
-    apiVersion: 'apiextensions.k8s.io/v1',
-    kind: 'CustomResourceDefinition',
-    metadata: { name: `${plural}.${GROUP}` },
-    spec: { group: GROUP, scope: 'Namespaced', names: { kind, plural }, versions },
-  };
-}
-
 beforeAll(async () => {
   api = await startKubeApiserver();
   checkout = await Checkout.create(api, { program: inject('program'), helm: await findHelmBinary() });
-  await api.apply(buildCrd('PodMonitor'), buildCrd('PrometheusRule'));
+  await api.apply(...MONITORING_CRDS);
   await checkout.paste('kubectl wait crds --all --for=condition=Established');
 }, 180_000);
 

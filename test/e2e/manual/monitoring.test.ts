@@ -5,38 +5,22 @@ import { readBlock } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { InstalledGuard } from '../../harness/installations/installed-guard.ts';
+import { MONITORING_CRDS, MONITORING_GROUP } from '../../harness/kubernetes/monitoring-crds.ts';
 import { findHelmBinary } from '../../harness/programs/helm.ts';
 
-const GROUP = 'monitoring.coreos.com';
 const RUNBOOK = '"runbook_url":"https://git.example.com/etcd-guard/blob/main/docs/runbooks/EtcdGuardDown.md"';
 const MINUTES = { timeout: 300_000 };
 
 let cluster: InstalledGuard;
 let checkout: Checkout;
 
-/** Returns a CRD that accepts any object of this kind. */
-function buildCrd(kind: string, plural: string): unknown {
-  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
-  const versions = [{ name: 'v1', served: true, storage: true, schema }];
-  return {
-    apiVersion: 'apiextensions.k8s.io/v1',
-    kind: 'CustomResourceDefinition',
-    metadata: { name: `${plural}.${GROUP}` },
-    spec: { group: GROUP, scope: 'Namespaced', names: { kind, plural }, versions },
-  };
-}
-
 beforeAll(async () => {
   cluster = await InstalledGuard.start({ [packageJson.version]: inject('program') });
   checkout = await Checkout.create(cluster.api, { program: inject('program'), helm: await findHelmBinary() });
-  await cluster.api.apply(
-    buildCrd('Prometheus', 'prometheuses'),
-    buildCrd('PodMonitor', 'podmonitors'),
-    buildCrd('PrometheusRule', 'prometheusrules'),
-  );
+  await cluster.api.apply(...MONITORING_CRDS);
   await checkout.paste('kubectl wait crds --all --for=condition=Established');
-  await cluster.api.admin.create(`/apis/${GROUP}/v1/namespaces/default/prometheuses`, {
-    apiVersion: `${GROUP}/v1`,
+  await cluster.api.admin.create(`/apis/${MONITORING_GROUP}/v1/namespaces/default/prometheuses`, {
+    apiVersion: `${MONITORING_GROUP}/v1`,
     kind: 'Prometheus',
     metadata: { name: 'main' },
     spec: { podMonitorSelector: { matchLabels: { release: 'stack' } } },
@@ -56,7 +40,7 @@ async function findRelease(): Promise<string> {
 /** Returns the objects that this Prometheus selects, as compact JSON. */
 async function readSelected(): Promise<string> {
   const lists = ['podmonitors', 'prometheusrules'].map((plural) =>
-    cluster.api.admin.list(`/apis/${GROUP}/v1/namespaces/etcd-guard/${plural}?labelSelector=release=stack`),
+    cluster.api.admin.list(`/apis/${MONITORING_GROUP}/v1/namespaces/etcd-guard/${plural}?labelSelector=release=stack`),
   );
   return JSON.stringify((await Promise.all(lists)).flat().map(({ spec }) => spec));
 }
