@@ -227,7 +227,6 @@ function report(taken: Timings): PartResult {
   return { rows, tables: [table], figures: buildFigures(taken), data };
 }
 
-/** Returns the medians of the changes that were made one by one. */
 function buildFigures(taken: Timings): Figures {
   return {
     requestMs: {
@@ -242,6 +241,9 @@ function buildFigures(taken: Timings): Figures {
       followerEviction: getMedian(taken, FOLLOWER_EVICTION),
       plainLabel: getMedian(taken, PLAIN_LABEL),
       labelWithLock: getMedian(taken, BESIDE_LOCK),
+      plainDeleteInARow: getMedian(taken, PLAIN_DELETE, 'in a row'),
+      leaderInARow: getMedian(taken, LEADER, 'in a row'),
+      followerInARow: getMedian(taken, FOLLOWER, 'in a row'),
     },
   };
 }

@@ -20,6 +20,8 @@ export function formatRequests(ms: All['requestMs']): string {
     ['Delete a pod that does not look like etcd', ms.noEtcd, ms.plainDelete],
     ['Delete the leader (denied), with auto-protect', ms.leader, ms.plainDelete],
     ['Delete a follower (allowed), with auto-protect', ms.follower, ms.plainDelete],
+    ['Delete the leader (denied), with auto-protect, back to back', ms.leaderInARow, ms.plainDeleteInARow],
+    ['Delete a follower (allowed), with auto-protect, back to back', ms.followerInARow, ms.plainDeleteInARow],
     ['Delete the leader (denied), with an EtcdGuard that you wrote', ms.ownLeader, ms.plainDelete],
     ['Delete a follower (allowed), with an EtcdGuard that you wrote', ms.ownFollower, ms.plainDelete],
     ['Evict a pod that is not etcd', ms.noEtcdEviction, ms.plainEviction],

@@ -62,6 +62,9 @@ const figuresSchema = z
       'followerEviction',
       'plainLabel',
       'labelWithLock',
+      'plainDeleteInARow',
+      'leaderInARow',
+      'followerInARow',
     ),
     evictions: z.object({
       other: evictionCost,

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { LOST_NODE } from '../../bench/clients/faults.ts';
 import { PAGES, updatePage } from '../../bench/docs/pages.ts';
 import { buildPassages } from '../../bench/docs/passages.ts';
@@ -53,13 +53,23 @@ test('the pages have one marker for each passage', () => {
   expect(markers.toSorted()).toEqual([...buildPassages(EMPTY).keys()].toSorted());
 });
 
-test("the README's ratios are those of the milliseconds that it prints", () => {
+describe('the latency of requests', () => {
   const others = { noEtcd: 1, ownLeader: 1, ownFollower: 1, plainLabel: 1, labelWithLock: 1 };
   const evictions = { plainEviction: 1, noEtcdEviction: 1, followerEviction: 1 };
-  const requestMs = { ...others, ...evictions, plainDelete: 4.36, leader: 30.44, follower: 47.52 };
-  expect(readPassage('cost', { figures: { requestMs } })).toMatch(
-    /takes 4.4 ms .* takes 30.4 ms \(6.9 times as long\).* takes 47.5 ms \(10.8 times as long\)/s,
-  );
+  const inARow = { plainDeleteInARow: 2, leaderInARow: 100, followerInARow: 200 };
+  const requestMs = { ...others, ...evictions, ...inARow, plainDelete: 4.36, leader: 30.44, follower: 47.52 };
+
+  test('has ratios in the README that match the printed milliseconds', () => {
+    expect(readPassage('cost', { figures: { requestMs } })).toMatch(
+      /takes 4.4 ms .* takes 30.4 ms \(6.9 times as long\).* takes 47.5 ms \(10.8 times as long\)/s,
+    );
+  });
+
+  test('compares deletions that are sent back to back with a baseline at the same pace', () => {
+    expect(readPassage('requests', { figures: { requestMs } })).toMatch(
+      /leader .* back to back \| 100.0 ms \| 2.0 ms \| 50.0 \|\n.*follower .* back to back \| 200.0 ms \| 2.0 ms/,
+    );
+  });
 });
 
 test('the page on sizing gets the CPU at rest from the part `overload`', () => {
