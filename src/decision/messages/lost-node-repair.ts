@@ -49,8 +49,11 @@ function mayRegainQuorum(evidence: NodeEvidence, view: ClusterView): boolean {
 }
 
 /** True if nothing shows yet that the pod's silence will last. A Ready pod may only have missed one timeout. */
-export function mayAnswerSoon({ name, ready, isExpectedBack }: PodFacts, { answers, target }: NodeEvidence): boolean {
+export function mayAnswerSoon({ name, ready, isExpectedBack }: PodFacts, evidence: NodeEvidence): boolean {
+  const { answers, guards, target } = evidence;
   if (isExpectedBack === true || findCause(answers?.get(name))?.kind === 'NodeCordoned') return true;
+  // A stand-in stays Ready however long its member is down.
+  if (guards[0]?.membersRunOnNodes === true) return false;
   return ready === true && !(target?.name === name && target.onLostNode === true);
 }
 
