@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
+import { DISCOVERED_ANNOTATION } from '../../src/kubernetes/guards/auto-made.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
 import { Checkout } from '../harness/installations/checkout.ts';
 import {
@@ -31,8 +32,8 @@ const SETUPS = [
 let guard: InstalledGuard;
 let checkout: Checkout;
 const etcds: HelmEtcd[] = [];
-/** What the release has stored. */
-let stored: readonly unknown[];
+/** What the release has stored, and after the upgrade also the cause that this version adds. */
+let stored: readonly Stored[];
 
 beforeAll(async () => {
   const program = inject('program');
@@ -83,16 +84,24 @@ async function expectDataKeptDuring(work: () => Promise<void>): Promise<void> {
   expect([...gaps, ...(await listUnprotected())]).toEqual([]);
 }
 
-/** Returns the parts of each EtcdGuard that no version may change. A quorum in the status would be a new one. */
-function readStored(): Promise<unknown[]> {
-  return Promise.all(
-    etcds.map(async (etcd) => {
-      const { metadata, spec, status = {} } = await guard.api.admin.get(getGuardPath(etcd));
-      const { uid, labels, annotations, ownerReferences } = metadata;
-      const { volumes, voters, quorumSeenTime } = status;
-      return { uid, labels, annotations, ownerReferences, spec, volumes, voters, quorumSeenTime };
-    }),
-  );
+/** Returns the parts of the EtcdGuard that every version must keep. A quorum in the status would be a new one. */
+async function readStoredOf(etcd: HelmEtcd) {
+  const { metadata, spec, status = {} } = await guard.api.admin.get(getGuardPath(etcd));
+  const { uid, labels, ownerReferences } = metadata;
+  const { [DISCOVERED_ANNOTATION]: text = '', ...annotations } = metadata.annotations ?? {};
+  const discovered: object = JSON.parse(text);
+  const { volumes, voters, quorumSeenTime } = status;
+  return { uid, labels, annotations, discovered, ownerReferences, spec, volumes, voters, quorumSeenTime };
+}
+
+type Stored = Awaited<ReturnType<typeof readStoredOf>>;
+
+const readStored = () => Promise.all(etcds.map(readStoredOf));
+
+/** A mark without a cause means `NeedsSecrets`, so only the etcd cluster with a password gets one. */
+function withCause(one: Stored, at: number): Stored {
+  if (SETUPS[at]?.barrier !== 'a password') return one;
+  return { ...one, discovered: { ...one.discovered, dataOnlyCause: 'NeedsPassword' } };
 }
 
 /** Runs Helm's commands, and waits until only the new replica is left. */
@@ -132,7 +141,8 @@ test('the upgrade protects the leaders, keeps the data throughout, and keeps wha
     await replaceReplica(UPGRADE);
     await expectLeadersProtected();
   });
-  expect(await readStored()).toEqual(stored);
+  stored = stored.map(withCause);
+  await expect.poll(readStored, POLL).toEqual(stored);
   expect(await listLabelled()).toBe(LABELLED);
   // Nobody has removed these labels.
   expect(await checkout.paste('kubectl get events -A --field-selector=reason=LabelRestored -o name')).toBe('');

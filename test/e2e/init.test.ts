@@ -253,9 +253,11 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     }
   });
 
-  test('allows evicting either member of a two-member etcd', async () => {
+  test('allows evicting either member of a two-member etcd, once its data is given up', async () => {
     expect(findMessage('two')).toContain('has two members, and stops without either');
     await waitUntilReached('two', 2);
+    for (const name of ['kv-0', 'kv-1']) expect(await answerTo('two', name)).toContain('would be lost');
+    await giveUpData('two');
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction' };
     for (const name of ['kv-0', 'kv-1']) {
       await api.admin.requestText('POST', `${getPodPath('two', name)}/eviction?dryRun=All`, {
@@ -293,6 +295,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     for (const namespace of Object.keys(ONE_MEMBER)) {
       expect(findMessage(namespace)).toContain('has one member, and stops without it');
       await waitUntilReached(namespace, 1);
+      await giveUpData(namespace);
     }
     await waitUntilReached('secure', 3);
     const going = { ...ONE_MEMBER, secure: { kind: 'StatefulSet' } };
@@ -353,9 +356,8 @@ function findMessage(namespace: string): string | undefined {
 
 /** Waits until the namespace's EtcdGuard reaches this many members, and returns the EtcdGuard. */
 function waitUntilReached(namespace: string, members: number): Promise<KubeObject> {
-  const path = `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/kv`;
   const hasReachedEtcd = async () => {
-    const guard = await api.admin.get(path);
+    const guard = await api.admin.get(getGuardPath(namespace));
     return guard.status?.['health'] === `${members}/${members}` && guard;
   };
   return until(`the guard reaches ${namespace}`, hasReachedEtcd, PATIENT);
@@ -364,6 +366,15 @@ function waitUntilReached(namespace: string, members: number): Promise<KubeObjec
 /** Returns the answer to a dry run of its deletion. */
 function answerTo(namespace: string, pod: string): Promise<string> {
   return api.admin.delete(getPodPath(namespace, pod), { dryRun: ['All'] }).then(() => 'allowed', String);
+}
+
+/** The workloads have no persistent volume, so deletion protection would keep their pods. */
+async function giveUpData(namespace: string): Promise<void> {
+  await api.admin.patch(getGuardPath(namespace), { spec: { policy: { deletionProtection: false } } });
+}
+
+function getGuardPath(namespace: string): string {
+  return `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/kv`;
 }
 
 function getPodPath(namespace: string, name: string): string {
