@@ -4,7 +4,7 @@ import { isAutoMade } from '../kubernetes/guards/auto-made.ts';
 import type { ClusterSnapshot } from '../kubernetes/guards/cluster-reader.ts';
 import { parseClaimOnlyRecords, type ClaimOnlyRecords } from '../kubernetes/guards/volume-records.ts';
 import { listCertainClaims } from '../kubernetes/members/claims.ts';
-import { getMemberPort, isReady, type LivePod } from '../kubernetes/members/live-pod.ts';
+import { areMostReady, getMemberPort, isReady, type LivePod } from '../kubernetes/members/live-pod.ts';
 
 /**
  * Returns the records of claims whose members have never answered, without the mark `spare`. A record stays until its
@@ -44,8 +44,7 @@ function addsRecords({ object, guard, access }: ClusterSnapshot, hasQuorumNow: b
 
 /** Once most pods are Ready, the cluster has started, and a pod that is down may have data too. */
 function listPodsToRecord(pods: readonly LivePod[]): readonly LivePod[] {
-  const readyPods = pods.filter(isReady);
-  return 2 * readyPods.length > pods.length ? pods : readyPods;
+  return areMostReady(pods) ? pods : pods.filter(isReady);
 }
 
 export function withoutSpareMarks(records: ClaimOnlyRecords): ClaimOnlyRecords {

@@ -75,12 +75,12 @@ export async function discover(
   return {
     reason: 'UnknownConnection',
     why: describeWithoutSecrets(discovered, membersWithoutSecrets, members),
-    hasUnknownPassword: lacksOnlyPassword(discovered, members),
+    hasUnknownPassword: hasUnknownPassword(discovered, members),
   };
 }
 
 /** True if a guard would work once a user has put the password into a Secret, and named that Secret. */
-function lacksOnlyPassword({ connection, testResult }: DiscoveredConnection, members: readonly Member[]): boolean {
+function hasUnknownPassword({ connection, testResult }: DiscoveredConnection, members: readonly Member[]): boolean {
   if (members.some(servesTls) || connection.spec.tls !== undefined) return false;
   return members.some(hasPasswordOutsideSecrets) || wantsUser(testResult);
 }

@@ -26,7 +26,7 @@ export interface DiscoveredFields {
   readonly revision?: string | undefined;
   /** The mark that `getEtcdAccess` reads. Like `revision`, it is stored only in the annotation. False removes it. */
   readonly dataOnly?: boolean | undefined;
-  /** It is stored beside the mark, and removed with it. */
+  /** Why the guard has no connection. It is stored beside the mark `dataOnly`, and removed with it. */
   readonly dataOnlyCause?: DataOnlyCause | undefined;
 }
 

@@ -96,6 +96,10 @@ export function isReady(pod: Pod | LivePod): boolean {
   return findCondition(pod, 'Ready')?.status === 'True';
 }
 
+export function areMostReady(pods: readonly LivePod[]): boolean {
+  return 2 * pods.filter(isReady).length > pods.length;
+}
+
 /** True if the pod or node has a Ready condition that is not True. */
 export function isUnready(object: LivePod | Node): boolean {
   const ready = findCondition(object, 'Ready');

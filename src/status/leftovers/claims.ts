@@ -4,7 +4,7 @@ import type { ClusterSnapshot } from '../../kubernetes/guards/cluster-reader.ts'
 import { listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
 import { parseClaimOnlyRecords } from '../../kubernetes/guards/volume-records.ts';
 import { getClaimNames } from '../../kubernetes/members/claims.ts';
-import { getMemberPort, isReady } from '../../kubernetes/members/live-pod.ts';
+import { areMostReady, getMemberPort } from '../../kubernetes/members/live-pod.ts';
 import { getFirstOrdinal } from '../../kubernetes/members/stateful-set.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
 import { formatNames } from '../../text/names.ts';
@@ -22,8 +22,7 @@ export function findLeftoverClaims(
   claims: readonly KubernetesObject[],
   sets: readonly StatefulSet[],
 ): readonly string[] {
-  const readyPods = livePods.filter(isReady);
-  if (2 * readyPods.length <= livePods.length) return [];
+  if (!areMostReady(livePods)) return [];
   const usedClaims = new Set(livePods.flatMap((pod) => getClaimNames(pod, getMemberPort(guard.spec, pod))));
   const unanswered = parseClaimOnlyRecords(object);
   return listProtectedClaims(object)
@@ -42,7 +41,7 @@ function wantsPod(set: StatefulSet, pod: string): boolean {
   return isNamedAfter(pod, range.name) && !isOutOfRange(pod, range);
 }
 
-/** Has no command on purpose: after an accident, the only copy of the data looks just like this. */
+/** The text has no command on purpose: after an accident, the only copy of the data looks just like this. */
 export function describeLeftoverClaims(names: readonly string[]): string {
   return `No pod uses these PVCs of etcd: ${formatNames(names, MAX_CLAIMS_SHOWN)}. They still count as members' data, which can block the replacement of a failed member, or a scale-up. After an accident, they may hold the only copy of the data. To check whether you can delete them, see ${LEFTOVER_CLAIMS_LINK}.`;
 }

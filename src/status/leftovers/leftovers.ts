@@ -12,7 +12,7 @@ export interface Leftovers {
   readonly conditions: LeftoverConditions;
   /** Notes on leftovers that get no condition. */
   readonly notes: readonly string[];
-  /** The result of `findLeftoverClaims`. */
+  /** The names of the protected claims that no pod uses any longer. */
   readonly claims: readonly string[];
 }
 
