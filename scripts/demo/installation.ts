@@ -3,10 +3,10 @@ import { z } from 'zod';
 import { DEPLOY, findOnly, readKustomization, readOwnObjects } from '../../test/deploy/manifests.ts';
 import { workload } from '../../test/deploy/pods.ts';
 import { GUARD_USER, readShippedWebhooks } from '../../test/harness/installations/guarded-cluster.ts';
+import { waitForCrds } from '../../test/harness/kubernetes/crds.ts';
 import type { KubeApiserver } from '../../test/harness/kubernetes/kube-apiserver.ts';
 import type { Guard } from './guard.ts';
 
-const CRD = 'etcdguards.etcd-guard.io';
 /** These are installed on their own: the CRD first, and the webhooks once the replicas run. */
 const INSTALLED_SEPARATELY = new Set(['CustomResourceDefinition', 'ValidatingWebhookConfiguration']);
 /** The demo's replicas share one machine, and stop at once. */
@@ -26,7 +26,7 @@ export async function install(api: KubeApiserver): Promise<readonly string[]> {
     throw new Error(`etcd-guard needs Kubernetes 1.30 or newer, but KUBEBUILDER_ASSETS has ${version}`);
   }
   await kubectl(api, 'apply', '-f', join(DEPLOY, 'webhook/10-crd.yaml'));
-  await kubectl(api, 'wait', '--for=condition=Established', `crd/${CRD}`, '--timeout=20s');
+  await waitForCrds(api);
   const objects = readOwnObjects(readKustomization('webhook'));
   await api.apply(...objects.filter(({ kind }) => !INSTALLED_SEPARATELY.has(kind)));
   const { args } = workload(findOnly(objects, 'Deployment')).container;

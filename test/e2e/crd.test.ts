@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
 import { parseGuard, type GuardStatus } from '../../src/kubernetes/guards/guard-resource.ts';
 import { parseMemberId } from '../../src/decision/member-id.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../harness/kubernetes/kube-client.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
@@ -39,6 +40,7 @@ describe('EtcdGuards on a real API server', () => {
     [api, directory] = await Promise.all([startKubeApiserver(), createTemporaryDirectory('crd')]);
     const { exitCode, stderr } = await api.kubectl('apply', '-f', join(MANIFESTS, '10-crd.yaml'));
     if (exitCode !== 0) throw new Error(stderr);
+    await waitForCrds(api);
   });
 
   afterAll(async () => {
@@ -59,14 +61,11 @@ describe('EtcdGuards on a real API server', () => {
   });
 
   test('have a CRD that is established and structural', async () => {
-    const established = await api.kubectl(
-      'wait',
-      '--for=condition=Established',
-      'crd/etcdguards.etcd-guard.io',
-      '--timeout=20s',
-    );
-    expect(established).toMatchObject({ exitCode: 0 });
     const crd = await api.kubectl('get', 'crd', 'etcdguards.etcd-guard.io', '-o', 'json');
+    expect(JSON.parse(crd.stdout)).toHaveProperty(
+      'status.conditions',
+      expect.arrayContaining([expect.objectContaining({ type: 'Established', status: 'True' })]),
+    );
     // The API server reports schema problems in the condition NonStructuralSchema.
     expect(crd.stdout).not.toContain('NonStructural');
   });

@@ -11,6 +11,7 @@ import { CertificateAuthority } from '../harness/network/certificates.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { casesNightly } from '../harness/runner/once.ts';
 import { runInNamespace, startLedEtcd } from '../harness/workloads/namespaced-etcd.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 
 const POLL = { timeout: 90_000, interval: 1_000 };
 const TIMEOUT_MS = 600_000;
@@ -67,7 +68,8 @@ async function installWithCertManager(command: string): Promise<void> {
       spec: { group: 'cert-manager.io', scope: 'Namespaced', names: { kind, plural }, versions },
     });
   }
-  await checkout.paste(`kubectl wait --for=condition=Established crd --all\n${command}`);
+  await waitForCrds(api);
+  await checkout.paste(command);
 
   const { metadata, webhooks } = z
     .object({

@@ -19,6 +19,7 @@ import {
 import { workload } from '../deploy/pods.ts';
 import { findCurrentKubectl } from '../harness/programs/current-kubectl.ts';
 import type { CommandResult } from '../harness/etcd/etcd-cluster.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 import { NO_SERVICE_ADDRESSES, startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { findFreePort } from '../harness/network/loopback.ts';
 import { ManagedProcess } from '../harness/processes/managed-process.ts';
@@ -302,7 +303,7 @@ describe('on a real API server', () => {
 
   async function install(): Promise<void> {
     await runOrFail('apply', '-k', webhook);
-    await runOrFail('wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io');
+    await waitForCrds(api);
     await until('the API server has the new resource', async () => {
       const { exitCode } = await api.kubectl('apply', '-k', etcd);
       return exitCode === 0;

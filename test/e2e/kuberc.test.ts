@@ -7,6 +7,7 @@ import { RestoreKubectl } from '../../src/restore/io/kubectl.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
 import { runInShell } from '../harness/docs/shell.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
@@ -177,8 +178,8 @@ describe('pasted commands', () => {
 
   test("enable a namespace's locks again although kubectl's prompt reads from the paste", async () => {
     await paste(`kubectl apply -f deploy/webhook/components/exclusive-locks/crd.yaml
-      kubectl wait --for=condition=Established crd/exclusivelocks.etcd-guard.io
       kubectl label namespace default etcd-guard.io/lock=enabled`);
+    await waitForCrds(api);
     const block = readBlock('docs/protect/locks.md:remove-own-lock', { NAME: 'kept', NAMESPACE: 'default' });
     await paste(`bash <<'END' || true\n${block}\nEND`);
     expect(await exists('namespaces -l etcd-guard.io/lock=enabled')).toBe(true);

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { renderChart } from '../deploy/installations.ts';
 import { AbsentGuard } from '../harness/installations/absent-guard.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 import { waitUntilGone } from '../harness/kubernetes/gone.ts';
 import type { KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { until } from '../harness/processes/until.ts';
@@ -51,7 +52,7 @@ beforeAll(async () => {
   ({ api } = guard);
   const objects = Object.values(await renderChart(await findHelmBinary()));
   await api.apply(...objects.filter(({ kind }) => kind === 'CustomResourceDefinition'));
-  await api.kubectl('wait', '--for=condition=Established', 'crd', '--all');
+  await waitForCrds(api);
   await api.apply(...objects.filter(({ kind }) => kind.startsWith('ValidatingAdmissionPolicy')));
   await guard.configure();
   // These nodes go first, so that the collector's minute passes during the other tests.

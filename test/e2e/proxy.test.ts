@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { connectKubernetes } from '../../src/kubernetes/api/client.ts';
 import { findClusterAccess } from '../../src/kubernetes/api/kube-config.ts';
 import { runCommand, runProgram } from '../harness/guard/command-line.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { requirePlatform } from '../harness/programs/platform.ts';
 import { connectProxy, startSocksProxy, type Proxy } from '../harness/network/proxies.ts';
@@ -46,7 +47,7 @@ describe('an API server behind a proxy', () => {
     guarded = await connectProxy(names, LOGIN);
     socks = await startSocksProxy(names);
     await api.kubectl('apply', '--validate=false', '-f', CRD);
-    await api.kubectl('wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io');
+    await waitForCrds(api);
   });
 
   afterAll(async () => {

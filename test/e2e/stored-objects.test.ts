@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readManifest } from '../harness/guard/crd-fields.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
-import { until } from '../harness/processes/until.ts';
 import { listStored } from '../stored/fixtures.ts';
 
 const GROUP = '/apis/etcd-guard.io/v1alpha1';
@@ -11,9 +11,7 @@ let api: KubeApiserver;
 beforeAll(async () => {
   api = await startKubeApiserver();
   await api.apply(readManifest('10-crd.yaml'), readManifest('components/exclusive-locks/crd.yaml'));
-  for (const plural of ['etcdguards', 'exclusivelocks']) {
-    await until(`${plural} are served`, () => api.admin.list(`${GROUP}/${plural}`));
-  }
+  await waitForCrds(api);
 });
 
 afterAll(async () => {

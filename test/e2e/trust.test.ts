@@ -10,6 +10,7 @@ import { ROOT } from '../deploy/manifests.ts';
 import { etcdEnvironment, startEtcdCluster, type EtcdCluster } from '../harness/etcd/etcd-cluster.ts';
 import { runCommand, runProgram } from '../harness/guard/command-line.ts';
 import { guardFile } from '../harness/guard/guard-process.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { CERTIFICATE_LAYOUTS } from '../harness/network/certificate-layouts.ts';
 import { CertificateAuthority, writeCertificate } from '../harness/network/certificates.ts';
@@ -49,7 +50,7 @@ beforeAll(async () => {
   api = await startKubeApiserver({ args, authority: intermediate });
   etcd = await startEtcdCluster({ members: 1, tls: true });
   await api.apply(parse(await readFile(join(ROOT, 'deploy/webhook/10-crd.yaml'), 'utf8')));
-  await api.kubectl('wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io');
+  await waitForCrds(api);
 });
 
 afterAll(async () => {

@@ -5,6 +5,7 @@ import { afterAll, afterEach, beforeAll, expect, inject, test } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
 import { ROOT } from '../../deploy/manifests.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
+import { waitForCrds } from '../../harness/kubernetes/crds.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
 import { MONITORING_CRDS } from '../../harness/kubernetes/monitoring-crds.ts';
 import { findHelmBinary } from '../../harness/programs/helm.ts';
@@ -16,7 +17,7 @@ beforeAll(async () => {
   api = await startKubeApiserver();
   checkout = await Checkout.create(api, { program: inject('program'), helm: await findHelmBinary() });
   await api.apply(...MONITORING_CRDS);
-  await checkout.paste('kubectl wait crds --all --for=condition=Established');
+  await waitForCrds(api);
 }, 180_000);
 
 afterEach(async () => {

@@ -5,6 +5,7 @@ import { readBlock } from '../../harness/docs/blocks.ts';
 import { readInlineCode } from '../../harness/docs/inline-code.ts';
 import { Checkout } from '../../harness/installations/checkout.ts';
 import { InstalledGuard } from '../../harness/installations/installed-guard.ts';
+import { waitForCrds } from '../../harness/kubernetes/crds.ts';
 import { MONITORING_CRDS, MONITORING_GROUP } from '../../harness/kubernetes/monitoring-crds.ts';
 import { findHelmBinary } from '../../harness/programs/helm.ts';
 
@@ -18,7 +19,7 @@ beforeAll(async () => {
   cluster = await InstalledGuard.start({ [packageJson.version]: inject('program') });
   checkout = await Checkout.create(cluster.api, { program: inject('program'), helm: await findHelmBinary() });
   await cluster.api.apply(...MONITORING_CRDS);
-  await checkout.paste('kubectl wait crds --all --for=condition=Established');
+  await waitForCrds(cluster.api);
   await cluster.api.admin.create(`/apis/${MONITORING_GROUP}/v1/namespaces/default/prometheuses`, {
     apiVersion: `${MONITORING_GROUP}/v1`,
     kind: 'Prometheus',

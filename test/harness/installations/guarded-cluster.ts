@@ -11,6 +11,7 @@ import {
   type EtcdMember,
 } from '../etcd/etcd-cluster.ts';
 import { waitUntilReady, etcdPod, createMemberRunner } from '../workloads/etcd-pods.ts';
+import { waitForCrds } from '../kubernetes/crds.ts';
 import { waitUntilGone } from '../kubernetes/gone.ts';
 import { startGuard, type GuardProcess, type GuardProcessOptions, type LogLine } from '../guard/guard-process.ts';
 import { startKubeApiserver, type KubeApiserver } from '../kubernetes/kube-apiserver.ts';
@@ -432,11 +433,8 @@ async function startReplica(
 /** Installs the CRD, with or without CEL as the server supports it, and etcd-guard's RBAC. */
 export async function install(api: KubeApiserver, manifests: readonly string[]): Promise<void> {
   const files = ['10-crd.yaml', '20-rbac.yaml', ...manifests];
-  for (const args of [
-    ['apply', '--validate=false', ...files.map((file) => `--filename=${MANIFESTS}${file}`)],
-    ['wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io', '--timeout=60s'],
-  ]) {
-    const { exitCode, stderr } = await api.kubectl(...args);
-    if (exitCode !== 0) throw new Error(`kubectl ${args.join(' ')}: ${stderr}`);
-  }
+  const args = ['apply', '--validate=false', ...files.map((file) => `--filename=${MANIFESTS}${file}`)];
+  const { exitCode, stderr } = await api.kubectl(...args);
+  if (exitCode !== 0) throw new Error(`kubectl ${args.join(' ')}: ${stderr}`);
+  await waitForCrds(api);
 }

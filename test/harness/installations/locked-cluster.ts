@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { startGuard, type GuardProcess } from '../guard/guard-process.ts';
 import { GUARD_USER, install, readShippedWebhooks } from './guarded-cluster.ts';
+import { waitForCrds } from '../kubernetes/crds.ts';
 import { startKubeApiserver, type KubeApiserver } from '../kubernetes/kube-apiserver.ts';
 import { until } from '../processes/until.ts';
 
@@ -97,7 +98,7 @@ function getPort({ https }: GuardProcess): number {
 /** Installs the ExclusiveLock CRD, and waits until it is served. */
 export async function installLocks(api: KubeApiserver): Promise<void> {
   await kubectl(api, 'apply', '--validate=false', `--filename=${fileURLToPath(CRD)}`);
-  await kubectl(api, 'wait', '--for=condition=Established', 'crd/exclusivelocks.etcd-guard.io');
+  await waitForCrds(api);
 }
 
 /** The shipped webhook configuration of locks, for a guard on this port of loopback. */
