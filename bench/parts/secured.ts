@@ -1,5 +1,6 @@
 import { getEtcdAccess } from '../../src/kubernetes/guards/etcd-access.ts';
 import { readCpuRequestMillicores } from '../../test/harness/processes/container-environment.ts';
+import { until } from '../../test/harness/processes/until.ts';
 import { measureRest } from '../apiserver/cpu-time.ts';
 import { Installation } from '../apiserver/installation.ts';
 import type { Bench } from '../bench.ts';
@@ -33,7 +34,9 @@ async function measure(bench: Bench, installations: ByAccess<Installation>): Pro
     return mapTogether(async (access) => {
       await installations[access].restartReplica(program);
       const fleet = await growFleet(installations[access], clusters, fleets?.[access]);
-      await assertAccess(installations[access], access);
+      // If its first connection test is inconclusive, an etcd is asked by its metrics until auto-protect tries again.
+      const haveAccess = () => assertAccess(installations[access], access).then(() => true);
+      await until(`all EtcdGuards ask by ${access}`, haveAccess, { timeoutMs: 300_000, intervalMs: 1_000 });
       return fleet;
     });
   };

@@ -27,7 +27,9 @@ async function isDiscovered(admin: Reader, { group, names, versions }: z.infer<t
   const { groups } = z.object({ groups: namesSchema }).parse(await read(admin, '/apis'));
   if (!groups.some(({ name }) => name === group)) return false;
   for (const version of versions.filter(({ served }) => served)) {
-    const { resources } = z.object({ resources: namesSchema }).parse(await read(admin, `/apis/${group}/${version.name}`));
+    const { resources } = z
+      .object({ resources: namesSchema })
+      .parse(await read(admin, `/apis/${group}/${version.name}`));
     if (!resources.some(({ name }) => name === names.plural)) return false;
   }
   return true;
