@@ -131,7 +131,7 @@ export const USAGE = `Usage: npm run bench -- [--quick] [--only PART,...] [--pla
        npm run bench -- --from FILE
 
 Measures what etcd-guard costs, and what it saves etcd's clients. All parts together take
-about an hour and a half on two cores.
+about two hours on two cores.
   --quick              shorter, and so less exact
   --only PART,...      these parts only
   --placement WHERE    apart: load on one CPU, what is compared on another (the default);
