@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { quoteForShell } from '../../src/text/shell.ts';
 import { buildNewerCrd } from '../harness/guard/newer-crd.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
@@ -60,9 +61,8 @@ beforeAll(async () => {
     metadata: { name: 'kv' },
     spec: { selector: { matchLabels: { app: 'kv' } } },
   };
-  await until('the CRD is served', () =>
-    api.admin.create('/apis/etcd-guard.io/v1alpha1/namespaces/kube-public/etcdguards', guard),
-  );
+  await waitForCrds(api);
+  await api.admin.create('/apis/etcd-guard.io/v1alpha1/namespaces/kube-public/etcdguards', guard);
 });
 afterAll(() => Promise.all([api.stop(), directory.remove()]));
 

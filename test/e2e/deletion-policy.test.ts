@@ -9,6 +9,7 @@ import { GUARD_USER } from '../harness/installations/guarded-cluster.ts';
 import { findHelmBinary } from '../harness/programs/helm.ts';
 import { readBlock } from '../harness/docs/blocks.ts';
 import { readOffSwitchArguments } from '../harness/docs/off-switch.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { startServiceNetwork, type ServiceNetwork } from '../harness/network/service-network.ts';
 import { requireBinary } from '../harness/programs/require-binary.ts';
@@ -60,8 +61,7 @@ beforeAll(async () => {
   await installChart(api, [NO_DELETION_PROTECTION]);
   // etcd-guard does not run. Remove its webhooks, so that only the admission policy decides.
   await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
-  const guards = '/apis/etcd-guard.io/v1alpha1/etcdguards';
-  await until('EtcdGuards are served', () => api.admin.list(guards).then(() => true));
+  await waitForCrds(api);
 }, 180_000);
 
 afterAll(async () => {
@@ -769,9 +769,7 @@ describe('while the API server does not know the kind EtcdGuard', { timeout: 180
     api = await startKubeApiserver({ args: network.args });
     await installChart(api);
     await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
-    await until('EtcdGuards are served', () =>
-      api.admin.list('/apis/etcd-guard.io/v1alpha1/etcdguards').then(() => true),
-    );
+    await waitForCrds(api);
     labelled = await createEtcd({ labels: { [LABEL]: 'enabled' } });
     unlabelled = await createEtcd({ labels: {}, policy: { deletionProtection: false } });
   }, 180_000);

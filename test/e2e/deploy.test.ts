@@ -304,10 +304,7 @@ describe('on a real API server', () => {
   async function install(): Promise<void> {
     await runOrFail('apply', '-k', webhook);
     await waitForCrds(api);
-    await until('the API server has the new resource', async () => {
-      const { exitCode } = await api.kubectl('apply', '-k', etcd);
-      return exitCode === 0;
-    });
+    await runOrFail('apply', '-k', etcd);
   }
 
   /** Returns the installed objects of deploy/webhook, without the fields that even a no-op write changes. */

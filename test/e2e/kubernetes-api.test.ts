@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { ApiError, type KubernetesObject, type Resource } from '../../src/kubernetes/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../src/kubernetes/api/client.ts';
 import type { ClusterAccess } from '../../src/kubernetes/api/kube-config.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/processes/reaper.ts';
 import { until } from '../harness/processes/until.ts';
@@ -50,7 +51,7 @@ describe('the Kubernetes client on a real API server', () => {
     api = await connectKubernetes({ kind: 'kubeconfig', files: [server.kubeconfig] });
     const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
     await server.admin.create(definitions, await buildNewerCrd());
-    await until('the CRD is served', async () => (await api.list(GUARDS, {}, MS)).length === 0);
+    await waitForCrds(server);
   });
   afterAll(async () => {
     api.close();

@@ -16,6 +16,7 @@ import {
 } from '../claims/outage-situations.ts';
 import { countCases, getSeed, Random, report, Tally } from '../fuzz/random.ts';
 import { installChart } from '../harness/installations/auto-protected.ts';
+import { waitForCrds } from '../harness/kubernetes/crds.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { startServiceNetwork, type ServiceNetwork } from '../harness/network/service-network.ts';
 import { until } from '../harness/processes/until.ts';
@@ -67,9 +68,7 @@ beforeAll(async () => {
   api = await startKubeApiserver({ args: network.args });
   await installChart(api);
   for (const user of CALLERS) clients.set(user, await api.createClient({ user, groups: ['system:masters'] }));
-  await until('EtcdGuards are served', () =>
-    api.admin.list('/apis/etcd-guard.io/v1alpha1/etcdguards').then(() => true),
-  );
+  await waitForCrds(api);
 }, 180_000);
 
 afterAll(async () => {
