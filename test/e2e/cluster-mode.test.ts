@@ -1,8 +1,9 @@
 import { readFile } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { PROTECTED, REFUSED } from '../harness/guard/admission-webhook.ts';
+import { PROTECTED, REFUSED, WEBHOOK } from '../harness/guard/admission-webhook.ts';
 import { CertificateAuthority } from '../harness/network/certificates.ts';
 import { LASTING_LEADER, type EtcdCluster, type EtcdMember } from '../harness/etcd/etcd-cluster.ts';
 import { createMemberRunner } from '../harness/workloads/etcd-pods.ts';
@@ -27,10 +28,13 @@ const MANIFESTS = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url
 const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
 const DRY = { dryRun: true };
+/** The longest timeout that a webhook may have. A slow machine can't review a burst within the usual ten seconds. */
+const TIMEOUT_SECONDS = 30;
 /** Metadata that every write of a status changes, too. */
 const CHANGED_BY_STATUS_WRITES: ReadonlySet<string> = new Set(['resourceVersion', 'managedFields']);
 
 const EVENTS = '/api/v1/namespaces/default/events';
+const WEBHOOK_CONFIGURATION = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
 const ROLE = '/apis/rbac.authorization.k8s.io/v1/clusterroles/etcd-guard';
 
 const eventSchema = z.looseObject({
@@ -75,6 +79,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   beforeAll(async () => {
     cluster = await GuardedCluster.start(inject('program'));
     ({ api, replicas } = cluster);
+    await api.admin.merge(WEBHOOK_CONFIGURATION, { webhooks: [{ name: WEBHOOK, timeoutSeconds: TIMEOUT_SECONDS }] });
     etcd = await cluster.addEtcd({ name: 'etcd', firstHost: 11, ...LASTING_LEADER });
     const handlers = { synced: () => undefined, changed: recordEntries, deleted: () => undefined };
     void api.admin.watch(GUARDS, handlers, watching.signal).catch(() => undefined);
@@ -381,7 +386,10 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
           if (at % 10 === 9) return leader;
           return at % 2 === 0 ? first : second;
         });
-        const granted = await Promise.all(targets.map(async ({ name }) => ((await wasDeleted(name)) ? [name] : [])));
+        const deletions = targets.map(async ({ name }) => ((await wasDeleted(name)) ? [name] : []));
+        // If one fails, the others must not run on: they would delete the pod that the next test recreates.
+        await Promise.allSettled(deletions);
+        const granted = await Promise.all(deletions);
         const gone = [...new Set(granted.flat())];
         expect(gone, `round ${round}`).toHaveLength(1);
         expect(gone).not.toContain(leader.name);
@@ -427,17 +435,21 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
 
   /** Sends the review to the two replicas in turn. */
   function ask(turn: number, review: unknown): Promise<ReviewResponse> {
-    return replicas[turn % 2 === 0 ? 0 : 1].review(review);
+    return replicas[turn % 2 === 0 ? 0 : 1].review(review, `?timeout=${TIMEOUT_SECONDS}s`);
   }
 
-  async function wasDeleted(name: string): Promise<boolean> {
+  /** Repeats a deletion that was denied as Busy, as kubectl does, so that each deletion gets a verdict. */
+  async function wasDeleted(name: string, retriesLeft = 10): Promise<boolean> {
     try {
       await api.admin.delete(etcd.podPath(name));
       return true;
     } catch (error) {
+      if (!(error instanceof KubeError)) throw error;
       // 404: a concurrent request deleted the pod first. 409: the pod changed during the deletion.
-      if (error instanceof KubeError && [403, 404, 409].includes(error.code)) return false;
-      throw error;
+      if ([403, 404, 409].includes(error.code)) return false;
+      if (error.code !== 429 || error.retryAfterSeconds === undefined || retriesLeft === 0) throw error;
+      await delay(error.retryAfterSeconds * 1_000);
+      return wasDeleted(name, retriesLeft - 1);
     }
   }
 
