@@ -328,7 +328,8 @@ test.concurrent.for(twins)(
     await setReady(`${name}-2`, 'True', 900_000);
     await api.kubectl('create', 'pdb', name, `--selector=app=${name}`, '--min-available=51%');
     await waitForBudget(2);
-    await until('the PDB refuses', async () => (await evict()).includes('disruption budget'), WAIT);
+    // etcd-guard's own denials also mention a disruption budget, and leave no reservation.
+    await until('the PDB refuses', async () => (await evict()).includes("violate the pod's disruption budget"), WAIT);
     if (guard !== null) {
       // Backdate the reservation, as if the readiness probe had taken 65 s.
       const { uid = '' } = (await api.admin.get(`${PODS}/${next}`)).metadata;
