@@ -3,7 +3,7 @@ import type { Situation } from '../../src/decision/situation.ts';
 import type { Verdict } from '../../src/decision/verdict.ts';
 import { buildErrorFailure, type Outcome } from '../../src/etcd/failure.ts';
 import { askByMetrics, type MetricsClient } from '../../src/etcd/metrics/cluster.ts';
-import type { MemberMetrics } from '../../src/etcd/metrics/page.ts';
+import type { MemberMetrics } from '../../src/decision/metrics/member-metrics.ts';
 import type { MemberEndpoint, MetricsHints } from '../../src/etcd/types.ts';
 
 export type Reading = Outcome<MemberMetrics>;

@@ -2,7 +2,7 @@ import { decide } from '../../src/decision/decide.ts';
 import type { MemberId } from '../../src/decision/member-id.ts';
 import { MAX_METRICS_SILENCE_MS } from '../../src/decision/metrics-silence.ts';
 import { NO_CLUSTER_ID, type Situation, type StatusAnswer } from '../../src/decision/situation.ts';
-import type { MemberMetrics } from '../../src/etcd/metrics/page.ts';
+import type { MemberMetrics } from '../../src/decision/metrics/member-metrics.ts';
 import type { MetricsHints } from '../../src/etcd/types.ts';
 import { buildCluster, getId, parseMillis, Words } from './described-cluster.ts';
 import type { Description } from './dsl.ts';

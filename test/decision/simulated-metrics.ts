@@ -1,6 +1,6 @@
 import type { Answer, ProofAnswer } from '../../src/decision/situation.ts';
 import { askByMetrics, type MetricsClient } from '../../src/etcd/metrics/cluster.ts';
-import type { MemberMetrics } from '../../src/etcd/metrics/page.ts';
+import type { MemberMetrics } from '../../src/decision/metrics/member-metrics.ts';
 import type { EtcdCluster, MemberEndpoint } from '../../src/etcd/types.ts';
 import { MEMBER_TIMEOUT_MS, REFUSED, UNHEALTHY, type Reading } from './metrics-review.ts';
 import { isActive, type Member } from './simulated-cluster.ts';

@@ -1,7 +1,7 @@
 import type { MemberId } from '../../src/decision/member-id.ts';
 import { buildErrorFailure, TIMED_OUT, type Failure, type Outcome } from '../../src/etcd/failure.ts';
 import type { MetricsClient } from '../../src/etcd/metrics/cluster.ts';
-import type { MemberMetrics } from '../../src/etcd/metrics/page.ts';
+import type { MemberMetrics } from '../../src/decision/metrics/member-metrics.ts';
 import type { MemberEndpoint } from '../../src/etcd/types.ts';
 import type { FakeEtcd, FakeMember } from './etcd.ts';
 

@@ -1,6 +1,6 @@
 import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import type { Situation } from '../../src/decision/situation.ts';
-import type { MemberMetrics } from '../../src/etcd/metrics/page.ts';
+import type { MemberMetrics } from '../../src/decision/metrics/member-metrics.ts';
 import { buildCluster } from '../decision/described-cluster.ts';
 import { parse } from '../decision/dsl.ts';
 import { REFUSED, reviewByMetrics, UNHEALTHY, type ReadPod } from '../decision/metrics-review.ts';

@@ -1,11 +1,12 @@
 import type { Clock } from '../../concurrency/clock.ts';
+import type { MemberMetrics } from '../../decision/metrics/member-metrics.ts';
 import { buildErrorFailure, type Failure, type Outcome } from '../failure.ts';
 import { MemberConnections, type IdlePool } from '../member-connections.ts';
 import { shareRounds, type Round } from '../rounds.ts';
 import type { EtcdRequestObserver } from '../types.ts';
 import type { MetricsClient } from './cluster.ts';
 import { HttpConnection, type PageRequest } from './http-connection.ts';
-import { MetricsParser, type MemberMetrics } from './page.ts';
+import { MetricsParser } from './page.ts';
 
 const NO_ADDRESS: Failure = { kind: 'unreachable', cause: { kind: 'NoAddress' }, connection: 'not-tried' };
 const NOTHING_BEHIND_PROXY: Failure = {

@@ -1,19 +1,9 @@
-import type { MemberId } from '../../decision/member-id.ts';
-import { NO_CLUSTER_ID, type Answer, type ProofAnswer, type StatusAnswer } from '../../decision/situation.ts';
+import { toIdentity, toStatusAnswer } from '../../decision/metrics/answers.ts';
+import type { MemberMetrics, PodMetrics } from '../../decision/metrics/member-metrics.ts';
+import { listDoubtfulPods, needsSize, withHealth } from '../../decision/metrics/members.ts';
+import type { Answer, ProofAnswer } from '../../decision/situation.ts';
 import { toCause, type Failure, type Outcome } from '../failure.ts';
 import { EtcdRequestError, type EtcdCluster, type MemberEndpoint, type MetricsHints, type RunRound } from '../types.ts';
-import {
-  estimateList,
-  findExactList,
-  getNamedLeader,
-  listDoubtfulPods,
-  listSilentPeers,
-  needsSize,
-  withHealth,
-  type MetricsRound,
-  type PodMetrics,
-} from './members.ts';
-import type { MemberMetrics } from './page.ts';
 
 /** The port to etcd's monitoring endpoints. Its rounds are shared as those of an EtcdCluster are. */
 export interface MetricsClient {
@@ -73,56 +63,6 @@ function listMetrics(readings: Readings): readonly PodMetrics[] {
 
 function selectEndpoints(endpoints: readonly MemberEndpoint[], pods: readonly string[]): readonly MemberEndpoint[] {
   return endpoints.filter(({ pod }) => pods.includes(pod));
-}
-
-function toIdentity(member: PodMetrics, all: readonly PodMetrics[]) {
-  const { id, raftIndex } = member;
-  return { id, clusterId: NO_CLUSTER_ID, leader: getNamedLeader(member, all), raftIndex };
-}
-
-function toStatusAnswer(member: PodMetrics, round: MetricsRound): StatusAnswer {
-  const { all } = round;
-  const exactList = findExactList(member, all);
-  const ids = exactList ?? estimateList(member, round);
-  const findMetrics = (id: MemberId) => all.find((other) => other.id === id);
-  const getName = (id: MemberId) => findMetrics(id)?.pod ?? nameSilentMember(id, ids ?? [], round);
-  const toListed = (id: MemberId) => {
-    // A member that is silent or has no leader counts as a voter, because it may have been promoted.
-    const { isLearner = false, hasLeader = false } = findMetrics(id) ?? {};
-    return { id, name: getName(id), learner: isLearner && hasLeader, clientAddresses: [], hosts: [] };
-  };
-  // Only an exact list shows that a peer has been removed, and does not run outside the pods.
-  const silentPeers = listSilentPeers(member, all).filter((id) => exactList?.includes(id) ?? true);
-  return {
-    kind: 'status',
-    ...toIdentity(member, all),
-    memberList: ids?.map(toListed) ?? null,
-    term: null,
-    appliedIndex: member.appliedIndex,
-    corrupt: [],
-    noSpace: [],
-    fromMetrics: {
-      isListEstimated: exactList === null,
-      silentPeers: silentPeers.map((id) => ({ id, name: getName(id) })),
-    },
-  };
-}
-
-/**
- * Metrics have no names, so a member is named after its pod. That is the pod in which it last answered, or else the only
- * silent pod that is left for it. Returns an empty string if there is neither.
- */
-function nameSilentMember(
-  id: MemberId,
-  list: readonly MemberId[],
-  { all, silentPods, lastPods }: MetricsRound,
-): string {
-  const lastPod = lastPods.get(id);
-  if (lastPod !== undefined) return lastPod;
-  const silent = list.filter((listed) => !all.some((member) => member.id === listed));
-  const unnamed = silent.filter((listed) => !lastPods.has(listed));
-  const [pod = '', otherPod] = silentPods.filter((name) => !silent.some((listed) => lastPods.get(listed) === name));
-  return unnamed.length === 1 && unnamed[0] === id && otherPod === undefined ? pod : '';
 }
 
 function toFailedAnswer(failure: Failure, timeoutMs: number): Answer {

@@ -1,20 +1,5 @@
 import { isMemberId, parseMemberId, type MemberId } from '../../decision/member-id.ts';
-
-/** What a member says about itself at /metrics. It names neither its leader, nor its term, nor its cluster. */
-export interface MemberMetrics {
-  readonly id: MemberId;
-  readonly isLeader: boolean;
-  readonly hasLeader: boolean;
-  /** Before etcd 3.6, it can be false for a learner. */
-  readonly isLearner: boolean;
-  readonly raftIndex: bigint;
-  readonly appliedIndex: bigint;
-  /** The member list. Null before etcd 3.6. */
-  readonly members: readonly MemberId[] | null;
-  readonly connectedPeers: readonly MemberId[];
-  /** The other peers that it has tried to reach since it started. Some may have been removed from the cluster since. */
-  readonly disconnectedPeers: readonly MemberId[];
-}
+import type { MemberMetrics } from '../../decision/metrics/member-metrics.ts';
 
 const SERVER_METRICS =
   'server_(?:id|is_leader|has_leader|is_learner|proposals_committed_total|proposals_applied_total)';

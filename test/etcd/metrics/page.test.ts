@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseMemberId } from '../../../src/decision/member-id.ts';
-import type { MemberMetrics } from '../../../src/etcd/metrics/page.ts';
+import type { MemberMetrics } from '../../../src/decision/metrics/member-metrics.ts';
 import { PAGE_OF_3_5, PAGE_OF_3_6, parsePage } from './pages.ts';
 
 test('a page of etcd 3.5 has no member list, and shows the peers that are connected and those that are not', () => {

@@ -1,4 +1,5 @@
-import { MetricsParser, type MemberMetrics } from '../../../src/etcd/metrics/page.ts';
+import type { MemberMetrics } from '../../../src/decision/metrics/member-metrics.ts';
+import { MetricsParser } from '../../../src/etcd/metrics/page.ts';
 
 /** A leader of etcd 3.5 with one connected peer, one that it has lost, and one that it has never reached. */
 export const PAGE_OF_3_5 = `# HELP etcd_cluster_version The version of the cluster.

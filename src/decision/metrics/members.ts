@@ -1,13 +1,7 @@
 // Derives the leader and the member list from the metrics of all members (docs/dev/decision.md#asking-by-metrics).
 
-import { UNNAMED_LEADER, type MemberId } from '../../decision/member-id.ts';
-import type { MetricsHints } from '../types.ts';
-import type { MemberMetrics } from './page.ts';
-
-/** The metrics of the member in one pod. */
-export interface PodMetrics extends MemberMetrics {
-  readonly pod: string;
-}
+import { UNNAMED_LEADER, type MemberId } from '../member-id.ts';
+import type { PodMetrics } from './member-metrics.ts';
 
 /** Returns the only member that claims to lead and knows this member. The leader of another cluster does not know it. */
 function findLeader(member: PodMetrics, all: readonly PodMetrics[]): PodMetrics | null {
@@ -68,10 +62,12 @@ export function withHealth(all: readonly PodMetrics[], isHealthy: ReadonlyMap<st
 }
 
 /** What one round has shown of the cluster. */
-export interface MetricsRound extends Pick<MetricsHints, 'lastPods'> {
+export interface MetricsRound {
   readonly all: readonly PodMetrics[];
   readonly silentPods: readonly string[];
   readonly size: number;
+  /** The pod in which each member last ran. */
+  readonly lastPods: ReadonlyMap<MemberId, string>;
 }
 
 /**
