@@ -1,13 +1,13 @@
 # The image of etcd-guard: Node, the bundle, and nothing to log in with.
 #
-#   docker build -t etcd-guard:0.12.0 .
+#   docker build -t etcd-guard:0.13.0 .
 #
 # RUNTIME_IMAGE is pinned by digest. NODE_IMAGE is pinned by version only, and its makers rebuild that tag: a release
 # resolves it to a digest, builds from that, and records both bases in its base-images.txt (scripts/release-bases.sh).
 # To replace them, by those or by images of a registry of yours:
 #
 #   docker build --build-arg NODE_IMAGE=registry.example.com/node:24 \
-#     --build-arg RUNTIME_IMAGE=registry.example.com/cc-debian13:nonroot -t etcd-guard:0.12.0 .
+#     --build-arg RUNTIME_IMAGE=registry.example.com/cc-debian13:nonroot -t etcd-guard:0.13.0 .
 #
 # NODE_IMAGE has node and npm; node itself is copied from it into the image (NODE_BINARY says from where).
 # RUNTIME_IMAGE needs glibc, libstdc++ and the CA certificates; it needs no shell.
@@ -38,7 +38,7 @@ FROM ${NODE_IMAGE} AS node
 
 FROM ${RUNTIME_IMAGE}
 ARG NODE_BINARY=/usr/local/bin/node
-ARG VERSION=0.12.0
+ARG VERSION=0.13.0
 ARG REVISION=
 ARG CREATED=
 LABEL org.opencontainers.image.title="etcd-guard" \

@@ -106,7 +106,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: etcd-guard
-          image: etcd-guard:0.12.0
+          image: etcd-guard:0.13.0
           args:
             - serve
             # Must match the port "https". The control plane of a private GKE cluster can reach only 443 and 10250.

@@ -16,4 +16,4 @@ resources:
 images:
   # To pull the image from your own registry, see deploy/components/private-registry.
   - name: etcd-guard
-    newTag: 0.12.0
+    newTag: 0.13.0

@@ -14,7 +14,7 @@ kind: Component
 images:
   - name: etcd-guard
     newName: registry.example.com/etcd-guard
-    newTag: 0.12.0
+    newTag: 0.13.0
   - name: gcr.io/etcd-development/etcd
     newName: registry.example.com/etcd
     newTag: v3.6.14
