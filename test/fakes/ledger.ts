@@ -37,7 +37,7 @@ export class FakeLedger {
       reserve: async (entry) => (this.#entries === version ? this.#add(target, entry) : 'conflict'),
       confirmReservation: async () => {
         const own = active.get(target);
-        if (own === undefined || own !== this.#listActive().get(target)) return 'conflict';
+        if (own === undefined || this.#entries !== version || own !== this.#listActive().get(target)) return 'conflict';
         own.isConfirmed = true;
         return 'persisted';
       },

@@ -15,6 +15,7 @@ const LIMIT = 2_000_000;
 const TIMEOUT_MS = 900_000;
 
 const NO_HAND_OFFS: Partial<Surroundings> = { handOffs: false };
+const CRASHES: Partial<Surroundings> = { ...NO_HAND_OFFS, crashes: true, timePasses: false };
 /** As most reviews read; one that hands leadership over lists the pods. */
 const GETS: Partial<Protocol> = { podsReadBy: 'gets' };
 
@@ -42,14 +43,16 @@ describe('the reservation protocol, explored exhaustively', { timeout: TIMEOUT_M
   type Case = [string, Partial<Surroundings>, Partial<Protocol>?];
 
   test.each<Case>([
-    // A million states each. No change outside of this folder can alter the result.
+    // Up to a million states each. No change outside of this folder can alter the result.
     ...casesNightly<Case>([
       ['two requests for followers, with each pod read by its own GET', NO_HAND_OFFS, GETS],
       ['two requests, with hand-offs', {}],
+      ['followers that crash and restart, while entries grow old', { ...CRASHES, timePasses: true }],
     ]),
     ['members on nodes that reboot after their drain', { ...NO_HAND_OFFS, reboots: 'cordoned' }],
     ['an etcd that is asked by its metrics, whose leader only an eviction may take', { byMetrics: true }],
     ['elections at any time', { handOffs: false, elections: true }],
+    ['followers that crash and restart', CRASHES],
   ])("never allows too many deletions, nor the leader's: %s", (_, surroundings, protocol = {}) => {
     const { counterexample, states } = run(protocol, surroundings);
     expect(counterexample).toBeNull();
@@ -89,6 +92,18 @@ const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, (r
   ['a reserved member counts as healthy', { reservedCount: false }, NO_HAND_OFFS],
   ['a terminating member counts as healthy', { seesTerminating: false }, NO_HAND_OFFS],
   ["a pod's own entry is trusted without confirming it", { keeps: false }],
+  [
+    "only a pod's own entry is confirmed, and newer entries are not noticed",
+    { confirmsVersion: false },
+    CRASHES,
+    [...listAllowSteps(2), 'something else refuses 0'],
+  ],
+  [
+    'a member that was down is not asked again once it is reserved',
+    { asksAgain: false },
+    CRASHES,
+    [...listAllowSteps(2), 'something else refuses 0'],
+  ],
   ['the entry of a hand-off is not rewritten when another review is allowed under it', { rewrites: false }],
   [
     'a failed hand-off does not restore the entry that it replaced',

@@ -166,7 +166,7 @@ function buildFileGuard(
           const release = ledger.reserve(pod ?? NO_POD, version, entry);
           return release === 'conflict' ? release : { release: async () => release() };
         },
-        confirmReservation: async () => (ledger.confirm(pod ?? NO_POD, readAt) ? 'persisted' : 'conflict'),
+        confirmReservation: async () => (ledger.confirm(pod ?? NO_POD, version) ? 'persisted' : 'conflict'),
         reportRound(answers, view) {
           // A reservation ends once its member has been silent and is healthy again. A member that timed out while this
           // process was busy may have been up all along, so counting it as silent would end its reservation too early.

@@ -87,12 +87,12 @@ export class MemoryLedger {
   }
 
   /**
-   * Marks the pod's reservation as relied on, so that it can't be released. Returns false if it has
-   * been removed or replaced since `readAt`.
+   * Marks the pod's reservation as relied on, so that it can't be released. Returns false if the version is
+   * stale.
    */
-  confirm(pod: string, readAt: number): boolean {
+  confirm(pod: string, version: number): boolean {
     const entry = this.#entries.get(pod);
-    if (entry === undefined || entry.createdAtTick > readAt) return false;
+    if (entry === undefined || version !== this.#version) return false;
     entry.reliedOnAtTick = this.#tick();
     entry.silentAtTick = null;
     return true;

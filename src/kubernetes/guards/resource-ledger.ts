@@ -95,18 +95,18 @@ export class ResourceLedger {
   }
 
   /**
-   * Returns 'persisted' if the entry is unchanged since it was read, so that this review can rely on it. A hand-off
-   * entry is also rewritten. Otherwise the review that wrote it would release it if the leadership transfer failed.
+   * Returns 'persisted' if the guard is unchanged since it was read, so that this review can rely on the entry. Comparing
+   * the entries would miss one that was written and dropped again. A hand-off entry is also rewritten. Otherwise the
+   * review that wrote it would release it if the leadership transfer failed.
    */
-  async confirm({ guard }: LedgerSnapshot, uid: string): Promise<'persisted' | 'conflict'> {
-    const object = await this.#readGuard(guard);
-    const ledger = object === null ? undefined : parseGuard(object).guard?.ledger;
-    const entry = ledger?.[uid];
-    if (object === null || entry === undefined || !isSameEntry(entry, guard.ledger[uid])) {
-      return 'conflict';
+  async confirm({ object, guard }: LedgerSnapshot, uid: string): Promise<'persisted' | 'conflict'> {
+    const entry = guard.ledger[uid];
+    if (entry === undefined) return 'conflict';
+    if (entry.handOffTo !== undefined) {
+      return this.#compareAndSwap(object, { ...guard.ledger, [uid]: withNewTimestamp(entry) });
     }
-    if (entry.handOffTo === undefined) return 'persisted';
-    return this.#compareAndSwap(object, { ...ledger, [uid]: withNewTimestamp(entry) });
+    const current = await this.#readGuard(guard);
+    return current !== null && getVersionKey(current) === getVersionKey(object) ? 'persisted' : 'conflict';
   }
 
   /** Records in the status that a quorum of the cluster has been seen. */
@@ -150,7 +150,7 @@ export class ResourceLedger {
    * resourceVersion can succeed, so concurrent ones wait for the first and then return 'conflict'.
    */
   #compareAndSwap(object: KubernetesObject, ledger: Ledger, extraFields: Json = {}): Promise<'persisted' | 'conflict'> {
-    const versionKey = `${object.metadata.uid} ${object.metadata.resourceVersion}`;
+    const versionKey = getVersionKey(object);
     const pendingWrite = this.#pendingWrites.get(versionKey);
     if (pendingWrite !== undefined) return Promise.allSettled([pendingWrite]).then(() => 'conflict');
     const write = this.#replaceStatus(object, { ...extraFields, disruptedPods: ledger }).finally(() =>
@@ -174,6 +174,10 @@ export class ResourceLedger {
       throw error;
     }
   }
+}
+
+function getVersionKey({ metadata }: KubernetesObject): string {
+  return `${metadata.uid} ${metadata.resourceVersion}`;
 }
 
 /** True if the request may have been applied despite the error. */

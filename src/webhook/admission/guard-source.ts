@@ -107,9 +107,9 @@ export interface GuardedCluster {
   /** Writes the entry if the ledger is unchanged since it was read (compare-and-swap). Rejects if the write fails. */
   reserve(entry: NewReservation): Promise<OwnReservation | 'conflict'>;
   /**
-   * Confirms that the target's existing reservation is still as it was read, and prevents the review that wrote the
-   * reservation from releasing it. Called before another deletion of the same pod is allowed. Returns `conflict` if the
-   * reservation has ended or been replaced, and rejects if that can't be determined.
+   * Confirms that the ledger is unchanged since it was read, and prevents the review that wrote the target's existing
+   * reservation from releasing it. Called before another deletion of the same pod is allowed. Returns `conflict` after
+   * any write, and rejects if that can't be determined.
    */
   confirmReservation(): Promise<'persisted' | 'conflict'>;
   /**

@@ -152,7 +152,7 @@ describe('releasing an entry', () => {
   test('leaves an entry that another review has confirmed', () => {
     const { ledger, reserve, listPods } = createLedger();
     const release = reserve('etcd-1');
-    expect(ledger.confirm('etcd-1', ledger.read('etcd-1').readAt)).toBe(true);
+    expect(ledger.confirm('etcd-1', ledger.read('etcd-1').version)).toBe(true);
     release();
     expect(listPods()).toEqual(['etcd-1']);
   });
@@ -162,24 +162,33 @@ describe('confirming an entry', () => {
   test('fails once it is gone', () => {
     const { ledger, reserve } = createLedger();
     const release = reserve('etcd-1');
-    const { readAt } = ledger.read('etcd-1');
+    const { version } = ledger.read('etcd-1');
     release();
-    expect(ledger.confirm('etcd-1', readAt)).toBe(false);
+    expect(ledger.confirm('etcd-1', version)).toBe(false);
   });
 
   test('fails once it has been replaced', () => {
     const { ledger, reserve } = createLedger();
     reserve('etcd-1');
-    const { readAt } = ledger.read('etcd-1');
+    const { version } = ledger.read('etcd-1');
     reserve('etcd-1');
-    expect(ledger.confirm('etcd-1', readAt)).toBe(false);
+    expect(ledger.confirm('etcd-1', version)).toBe(false);
+  });
+
+  test.each(['stays', 'is gone again'])('fails after a newer entry for another pod, which %s', (fate) => {
+    const { ledger, reserve } = createLedger();
+    reserve('etcd-1');
+    const { version } = ledger.read('etcd-1');
+    const release = reserve('etcd-2');
+    if (fate !== 'stays') release();
+    expect(ledger.confirm('etcd-1', version)).toBe(false);
   });
 
   test('does not prolong it', () => {
     const { ledger, reserve, advanceSeconds, listPods } = createLedger();
     reserve('etcd-1');
     advanceSeconds(100);
-    expect(ledger.confirm('etcd-1', ledger.read('etcd-1').readAt)).toBe(true);
+    expect(ledger.confirm('etcd-1', ledger.read('etcd-1').version)).toBe(true);
     advanceSeconds(50);
     expect(listPods()).toEqual([]);
   });
@@ -211,7 +220,7 @@ describe('a member that is healthy again', () => {
     const { ledger, reserve, listPods } = createLedger();
     reserve('etcd-1');
     ledger.observe(ledger.read('').readAt, () => 'silent');
-    ledger.confirm('etcd-1', ledger.read('etcd-1').readAt);
+    ledger.confirm('etcd-1', ledger.read('etcd-1').version);
     ledger.observe(ledger.read('').readAt, () => 'healthy');
     expect(listPods()).toEqual(['etcd-1']);
   });
