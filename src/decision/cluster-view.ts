@@ -88,6 +88,8 @@ export interface ViewForRules {
   readonly corrupt: readonly MemberId[];
   /** Set if a CORRUPT alarm names no member: any member's data may be the damaged copy. */
   readonly hasCorruptAlarmWithoutMember?: true;
+  /** By metrics, which have no cluster id: the pods that may run a member of another cluster than the agreed one. */
+  readonly foreignPods?: readonly string[];
   /**
    * Returns the ids of the members that the pod could be running. The result includes null if the pod might run no
    * member, and is empty if there is no agreed member list.
@@ -101,6 +103,8 @@ export interface ClusterView extends ViewForRules {
   readonly term: bigint | null;
   /** Set if voters have answered by their metrics, which have no term and no alarms. */
   readonly fromMetrics?: { readonly isListEstimated: boolean };
+  /** Set if the agreed cluster has taken the place of the members that the status has recorded by metrics. */
+  readonly hasDisplacedMembers?: true;
 }
 
 /** The number of voters in the smallest cluster that keeps its quorum without one of them. */
@@ -220,6 +224,15 @@ export function buildClusterView(
   return buildViewFromList(agreedList, statuses, { ...cluster, answers, proof });
 }
 
+/**
+ * Returns the view that the status shows and stores. A cluster that has taken the place of the recorded members counts
+ * as one of several. The status then keeps those members, on which the denials for their pods depend.
+ */
+export function toViewForStatus(view: ClusterView): ClusterView {
+  if (view.hasDisplacedMembers !== true) return view;
+  return { ...buildViewWithoutList('conflicting', []), ...(view.fromMetrics && { fromMetrics: view.fromMetrics }) };
+}
+
 /** Returns the list's ids and learner flags as one comparable string. */
 function toListKey(list: readonly ListedMember[]): string {
   return list
@@ -318,8 +331,24 @@ function buildViewFromList(
     ...(clusterStatuses.some(({ hasCorruptAlarmWithoutMember }) => hasCorruptAlarmWithoutMember) && {
       hasCorruptAlarmWithoutMember: true,
     }),
+    ...summarizeForeignPods(list, voterStatuses, identities),
     candidateMemberIds: (pod) => identities.candidateMemberIds(pod),
   };
+}
+
+/** A pod is foreign if each voter that reports the list says so, and the pod may run none of the list's members. */
+function summarizeForeignPods(
+  list: AgreedList,
+  voterStatuses: readonly PodStatus[],
+  identities: Identities,
+): Pick<ClusterView, 'foreignPods' | 'hasDisplacedMembers'> {
+  if (!voterStatuses.some(({ foreignPods = [] }) => foreignPods.length > 0)) return {};
+  const reports = voterStatuses.filter(({ memberList }) => memberList !== null && toListKey(memberList) === list.key);
+  const foreignPods = (reports[0]?.foreignPods ?? [])
+    .filter((pod) => reports.every((report) => report.foreignPods?.includes(pod)))
+    .filter((pod) => identities.candidateMemberIds(pod).includes(null));
+  const isDisplaced = (pod: string) => reports.every(({ fromMetrics }) => fromMetrics?.displacedPods?.includes(pod));
+  return { foreignPods, ...(foreignPods.some(isDisplaced) && { hasDisplacedMembers: true }) };
 }
 
 /** Returns the leader that a quorum of voters names, whether or not the leader itself answers. */

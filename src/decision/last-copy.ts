@@ -33,6 +33,7 @@ export function findNewerData(
   // Require only an agreed member list, not a confirmed leader. Otherwise a deletion that is normally denied would be
   // allowed during an election.
   if (view.memberListState !== 'agreed') return null;
+  if (volume.pods.some((pod) => view.foreignPods?.includes(pod))) return UNLISTED_MEMBER;
   // Several pods may share a volume, and any of them may have the newer data.
   const ownAnswers = volume.pods.map((pod) => answers.get(pod)).filter((answer) => answer?.kind === 'status');
   if (ownAnswers.length === 0 && volume.dataRecord !== undefined)
@@ -101,6 +102,12 @@ function buildNewerDataAdvice(guard: Guard, isProtected = false): readonly Advic
     ),
   ];
 }
+
+/** By metrics, a foreign pod stands for a volume with another cluster id. */
+const UNLISTED_MEMBER: LastCopyRisk = {
+  cause: 'its data may be of another cluster than the one with a quorum, which may have started empty',
+  buildAdvice: buildNewerDataAdvice,
+};
 
 /** While a CORRUPT alarm names no member, any voter may hold the last good copy. */
 export const CORRUPT_ALARM_WITHOUT_MEMBER: LastCopyRisk = {

@@ -74,8 +74,9 @@ export function mustAwaitExpiry(context: RuleContext): boolean {
   return hasStaleReservation(context) && !readyTimes.some((atMs) => atMs > reservedAtMs && atMs <= nowMs);
 }
 
-/** True if the target answers with the id of another cluster. */
-export function answersForAnotherCluster({ view, answer }: RuleContext): boolean {
+/** True if the target answers with the id of another cluster, or by metrics may belong to another cluster. */
+export function isOfAnotherCluster({ view, answer, memberId, situation }: RuleContext): boolean {
+  if (memberId === null && view?.foreignPods?.includes(situation.target.name)) return true;
   return answer?.kind === 'status' && view?.clusterId !== null && answer.clusterId !== view?.clusterId;
 }
 

@@ -340,6 +340,8 @@ export interface StatusForRules {
   readonly hasCorruptAlarmWithoutMember?: true;
   /** Members with a NOSPACE alarm. */
   readonly noSpace: readonly MemberId[];
+  /** By metrics, in place of the cluster id: the pods that may belong to another cluster than this member. */
+  readonly foreignPods?: readonly string[];
 }
 
 /** A member's responses with the facts that only messages use. */
@@ -349,6 +351,8 @@ export interface StatusAnswer extends StatusForRules {
   /** Set if this was read from the member's metrics, which show no alarms. */
   readonly fromMetrics?: {
     readonly isListEstimated: boolean;
+    /** The `foreignPods` of members that the status has recorded, and whose place this member's cluster has taken. */
+    readonly displacedPods?: readonly string[];
     /** The members to which this one is connected, and whose metrics don't answer. */
     readonly silentPeers: readonly NamedMember[];
   };
@@ -385,6 +389,8 @@ export interface ProofAnswerForRules {
   readonly served: boolean;
   /** The Status response after the read, or null if there was none. */
   readonly statusAfterRead: Pick<StatusAnswer, 'id' | 'clusterId' | 'leader' | 'raftIndex'> | null;
+  /** By metrics: the peers to which the member was connected after its read. */
+  readonly connectedPeers?: readonly MemberId[];
   /** Why the read or the Status call failed, or null if both succeeded. */
   readonly cause: Cause | null;
 }

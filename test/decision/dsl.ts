@@ -130,6 +130,8 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   metrics: 'etcd is asked by its metrics, whose member list is exact or estimated',
   connected: 'by metrics: members that work, although their pods are silent or missing',
   disconnected: 'by metrics: members that answer, and are connected to no peer',
+  cut: 'by metrics: members that report no connection to some peers: b:c+d',
+  formerly: 'by metrics: pods in which the status has recorded another member',
   removed: 'by metrics: former members, which are still among the disconnected peers',
   unhealthy: 'by metrics: pods whose /health fails; * for all',
   unnamed: 'by metrics: pods whose member the status does not name',

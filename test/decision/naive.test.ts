@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLeader } from '../../src/decision/cluster-view.ts';
 import { decide, getClusterView } from '../../src/decision/decide.ts';
+import type { MemberId } from '../../src/decision/member-id.ts';
 import { REASONS, type Situation } from '../../src/decision/situation.ts';
 import type { Decision } from '../../src/decision/verdict.ts';
 import { decideNaively, type Core } from './naive.ts';
@@ -204,14 +205,22 @@ test('both implementations agree on an etcd cluster that is asked by its metrics
         expect(real).toEqual(toComparable(decideNaively(situation)));
         expect(real.kind).not.toBe('handOff');
         if (!('member' in real) || situation.request.dryRun) continue;
-        seen.add(`${isLeader(getClusterView(situation), real.member) ? 'leader' : 'other'}: ${real.reason}`);
+        seen.add(`${describeTargetByMetrics(situation, real.member)}: ${real.reason}`);
       }
     }),
     { numRuns: countCases(3_000) },
   );
   const ofLeader = ['leader: LeaderProtected', 'leader: Spared', 'leader: QuorumAtRisk'];
-  expect([...seen]).toEqual(expect.arrayContaining([...ofLeader, 'other: Spared', 'other: Unverifiable']));
+  const ofOthers = ['other: Spared', 'other: Unverifiable', 'foreign: Unverifiable'];
+  expect([...seen]).toEqual(expect.arrayContaining([...ofLeader, ...ofOthers, 'leader is going: NothingToLose']));
 }, 600_000);
+
+function describeTargetByMetrics(situation: Situation, member: MemberId | null): string {
+  const view = getClusterView(situation);
+  if (isLeader(view, member)) return 'leader';
+  if (view?.foreignPods?.includes(situation.target.name)) return 'foreign';
+  return view?.members.some(({ id, isDisrupted }) => isDisrupted && isLeader(view, id)) ? 'leader is going' : 'other';
+}
 
 function formatTable(seen: ReadonlyMap<string, number>): string {
   const rows = [...seen].toSorted(([, a], [, b]) => b - a);

@@ -409,16 +409,54 @@ function listProven(o: ObservedSituation, after: After): readonly MemberId[] {
 }
 
 export function isProofValid(o: ObservedSituation, target: MemberId, after: After): boolean {
-  const going = o.s.pods.some(
-    (pod) =>
-      o.leader !== null && listClaimedIds(o, pod).includes(o.leader) && (pod.terminating || isReserved(o.s, pod.name)),
-  );
   const proven = listProven(o, after);
   const need = Math.min(majority(listVoters(o.list ?? []).length), after.members.length);
   const words = [...(o.s.proof?.values() ?? [])].map((given) => given.statusAfterRead);
   const elected =
     target !== o.leader && words.some((word) => word?.leader === target && word.clusterId === o.clusterId);
-  return !going && !elected && proven.length > 0 && proven.length >= need;
+  return isLeaderAcceptable(o, target, proven, need) && !elected && proven.length > 0 && proven.length >= need;
+}
+
+/** What the quorum check asks of the leader, with clause "A leader that leaves by metrics". */
+function isLeaderAcceptable(
+  o: ObservedSituation,
+  target: MemberId,
+  proven: readonly MemberId[],
+  need: number,
+): boolean {
+  const pods = o.s.pods.filter((pod) => o.leader !== null && listClaimedIds(o, pod).includes(o.leader));
+  if (pods.some(({ terminating }) => terminating)) return false;
+  const hasReservation = pods.some(({ name }) => isReserved(o.s, name));
+  if (!isByMetrics(o)) return !hasReservation;
+  if (hasReservation && findFlaw(o, target) === null && !getTargetPod(o.s).unready) return false;
+  return (!hasReservation && target !== o.leader) || proven.some((id) => countElectors(o, id, proven) >= need);
+}
+
+function countElectors(o: ObservedSituation, candidate: MemberId, proven: readonly MemberId[]): number {
+  const links = proven.flatMap((id) =>
+    listPodsAnsweringAs(o, id).flatMap((pod) => (o.s.proof?.get(pod)?.connectedPeers ?? []).map((peer) => [id, peer])),
+  );
+  const linked = new Set(links.filter((ends) => ends.includes(candidate)).flat());
+  return proven.filter((id) => id === candidate || linked.has(id)).length;
+}
+
+function isByMetrics({ guard }: ObservedSituation): boolean {
+  return guard.access === 'metrics';
+}
+
+/** Clause "Another cluster by metrics". The answers say which pods look foreign to each member. */
+function isForeign(o: ObservedSituation): boolean {
+  if (o.list === null || !listReadings(o).includes(null)) return false;
+  const print = fingerprint(o.clusterId ?? '', o.list);
+  return o.heard
+    .filter(({ status }) => listVoters(o.list ?? []).includes(status.id))
+    .filter(({ status }) => status.memberList !== null && fingerprint(status.clusterId, status.memberList) === print)
+    .every(({ status }) => status.foreignPods?.includes(o.s.target.name));
+}
+
+function isInOtherCluster(o: ObservedSituation, id: Reading): boolean {
+  const own = getStatus(o, o.s.target.name);
+  return (own !== null && o.list !== null && own.clusterId !== o.clusterId) || (id === null && isForeign(o));
 }
 
 // ---- the rows, for one reading ----
@@ -438,7 +476,7 @@ function judge(o: ObservedSituation, id: Reading, alone: boolean): Core {
 }
 
 function judgeByAnswers(o: ObservedSituation, id: Reading, alone: boolean): Core {
-  return judgeFounder(o) ?? judgeUnclear(o, id) ?? decideAsMember(o, id, alone);
+  return judgeFounder(o, id) ?? judgeUnclear(o, id) ?? decideAsMember(o, id, alone);
 }
 
 function isTargetSilent({ s }: ObservedSituation): boolean {
@@ -507,7 +545,7 @@ function isLeftByPause({ s, guard }: ObservedSituation): boolean {
 function isLastCopy(o: ObservedSituation, id: Reading): boolean {
   if (o.s.target.data.kind === 'retained' || leavesNodeWithData(o) || o.list === null) return false;
   if (id !== null && listVoters(o.list ?? []).includes(id) && hasUnnamedAlarm(o)) return true;
-  return isAheadOfOthers(o, [o.s.target.name], getTargetPod(o.s).dataRecord);
+  return isForeign(o) || isAheadOfOthers(o, [o.s.target.name], getTargetPod(o.s).dataRecord);
 }
 
 export function hasUnnamedAlarm(o: ObservedSituation): boolean {
@@ -566,13 +604,13 @@ function judgeHungMember(o: ObservedSituation, id: Reading): Core | null {
 }
 
 /** Clause "A cluster of its own". */
-function judgeFounder(o: ObservedSituation): Core | null {
+function judgeFounder(o: ObservedSituation, id: Reading): Core | null {
   const { s, guard } = o;
   const own = getStatus(o, s.target.name);
   const conditions = [
     guard.policy.quorum === 'Warn',
     own === null ? leavesNodeWithData(o) && !guard.membersRunOnNodes : s.target.data.kind === 'retained',
-    listAgreedLists(o.heard).length > 1 || (own !== null && o.list !== null && own.clusterId !== o.clusterId),
+    listAgreedLists(o.heard).length > 1 || isInOtherCluster(o, id),
     s.obstacle === null && s.handOff.kind === 'not-attempted',
   ];
   return conditions.includes(false) ? null : allow(s, 'Unverifiable', null, 'ifPossible');
@@ -583,9 +621,7 @@ function judgeUnclear(o: ObservedSituation, id: Reading): Core | null {
   const lost = o.leader === null && o.leaderless;
   if (o.list === null)
     return lost ? { kind: 'deny', reason: 'QuorumLost', member: null } : judgeUnverifiable(o.s, o.guard, null, o);
-  const own = getStatus(o, o.s.target.name);
-  const foreign = own !== null && own.clusterId !== o.clusterId;
-  return foreign || (o.leader === null && !lost) ? judgeUnverifiable(o.s, o.guard, id, o) : null;
+  return isInOtherCluster(o, id) || (o.leader === null && !lost) ? judgeUnverifiable(o.s, o.guard, id, o) : null;
 }
 
 function decideAsMember(o: ObservedSituation, id: Reading, alone: boolean): Core {

@@ -25,10 +25,11 @@ export async function playByMetrics(description: Description): Promise<string> {
     }
     const isHealthy = answer.leader !== null && !words.isListed('unhealthy', pod) && !words.isListed('unhealthy', '*');
     if (round === 'readIfHealthy' && !isHealthy) return UNHEALTHY;
-    return { ok: true, value: toMetrics(words, answer, answeringIds) };
+    return { ok: true, value: toMetrics(words, pod, answer, answeringIds) };
   };
+  const getRecordedId = (pod: string) => getId(words.getValue('formerly', pod) ?? pod);
   const hints: Omit<MetricsHints, 'pods'> = {
-    lastPods: new Map(pods.flatMap((pod) => (words.isListed('unnamed', pod) ? [] : [[getId(pod), pod]]))),
+    lastPods: new Map(pods.flatMap((pod) => (words.isListed('unnamed', pod) ? [] : [[getRecordedId(pod), pod]]))),
     readSize: async () => Math.max(pods.length, Number(words.text('replicas'))),
   };
   const start = toSituation(words, cluster.situation);
@@ -61,14 +62,17 @@ function toSituation(words: Words, situation: Situation): Situation {
   };
 }
 
-function toMetrics(words: Words, answer: StatusAnswer, answeringIds: readonly MemberId[]): MemberMetrics {
+function toMetrics(words: Words, pod: string, answer: StatusAnswer, answeringIds: readonly MemberId[]): MemberMetrics {
   const { id, leader, raftIndex, appliedIndex } = answer;
   const list = answer.memberList ?? [];
   const listIds = (key: string) => words.names(key).map(getId);
   const isConnected = (peer: MemberId) =>
     listIds('connected').includes(peer) || (answeringIds.includes(peer) && !listIds('disconnected').includes(peer));
   const peers = list.flatMap((member) => (member.id === id ? [] : member.id));
-  const connectedPeers = listIds('disconnected').includes(id) ? [] : peers.filter(isConnected);
+  const cutPeers = listIds('disconnected').includes(id)
+    ? peers
+    : (words.getValue('cut', pod)?.split('+').map(getId) ?? []);
+  const connectedPeers = peers.filter((peer) => isConnected(peer) && !cutPeers.includes(peer));
   const hasList = words.choice('metrics', ['exact', 'estimated']) === 'exact';
   return {
     id,

@@ -306,23 +306,51 @@ export const strandedFounderScenes = sceneSketches(weighted([1, 3])).map((sketch
   }),
 );
 
-/** etcd is asked by its metrics, and the target often leads. */
+/** What only the metrics have. */
+interface MetricsSketch {
+  readonly isListEstimated: boolean;
+  /** The numbers of the members to which each pod reports a connection. */
+  readonly links: readonly (readonly number[])[];
+  /** To whom the target looks foreign. */
+  readonly foreignTo: 'nobody' | 'all' | 'some';
+}
+
+const NUMBERS = [0, 1, 2, 3, 4];
+
+const metricsSketches: fc.Arbitrary<MetricsSketch> = fc.record({
+  isListEstimated: fc.boolean(),
+  links: fc.array(fc.subarray(NUMBERS), { minLength: NUMBERS.length, maxLength: NUMBERS.length }),
+  foreignTo: fc.constantFrom('nobody', 'all', 'some'),
+});
+
+/** etcd is asked by its metrics. The target often leads, or the leader is reserved, or the target is a pod too many. */
 export const metricsScenes = fc
-  .tuple(sceneSketches(weighted([1, 1], [1, 2], [6, 3], [3, 5])), fc.boolean(), fc.boolean())
-  .map(([sketch, isForLeader, isListEstimated]) => {
-    const target = isForLeader ? sketch.leader % sketch.voters : sketch.target;
-    const scene = buildScene({ ...sketch, target, handOff: 'none', neverSawQuorum: false, standIns: false });
-    return toMetricsScene(scene, isListEstimated);
+  .tuple(
+    sceneSketches(weighted([1, 1], [1, 2], [5, 3], [5, 5])),
+    fc.constantFrom('any', 'leader', 'leader', 'besideReservedLeader', 'besideReservedLeader', 'extraPod'),
+    metricsSketches,
+  )
+  .map(([sketch, focus, metrics]) => {
+    const leader = sketch.leader % sketch.voters;
+    const changes = {
+      any: {},
+      leader: { target: leader },
+      besideReservedLeader: { pods: sketch.pods.with(leader, { ...pod(sketch, leader), reserved: true }) },
+      extraPod: { target: sketch.voters + sketch.learners, extraPods: 1, missingPods: 0 },
+    }[focus];
+    const scene = buildScene({ ...sketch, ...changes, handOff: 'none', neverSawQuorum: false, standIns: false });
+    return toMetricsScene(scene, metrics);
   });
 
 /** Removes what metrics don't have: the term, cluster ids, alarms, addresses, and the id of a leader that is silent. */
-function toMetricsScene({ situation, answers, proof }: Scene, isListEstimated: boolean): Scene {
+function toMetricsScene({ situation, answers, proof }: Scene, sketch: MetricsSketch): Scene {
+  const { isListEstimated, links, foreignTo } = sketch;
   const answeringIds = new Set([...answers.values()].flatMap((one) => (one.kind === 'status' ? one.id : [])));
   const toIdentity = ({ leader }: { readonly leader: MemberId | null }) => ({
     clusterId: NO_CLUSTER_ID,
     leader: leader === null || answeringIds.has(leader) ? leader : UNNAMED_LEADER,
   });
-  const toAnswer = (answer: Answer): Answer => {
+  const toAnswer = (answer: Answer, i: number): Answer => {
     if (answer.kind !== 'status') return answer;
     const { hasCorruptAlarmWithoutMember: _, memberList, ...rest } = answer;
     return {
@@ -331,11 +359,13 @@ function toMetricsScene({ situation, answers, proof }: Scene, isListEstimated: b
       memberList: memberList?.map((member) => ({ ...member, clientAddresses: [], hosts: [] })) ?? null,
       term: null,
       corrupt: [],
+      foreignPods: { nobody: false, all: true, some: i % 2 === 0 }[foreignTo] ? [situation.target.name] : [],
       fromMetrics: { isListEstimated, silentPeers: [] },
     };
   };
-  const toProof = ({ statusAfterRead: status, ...rest }: ProofAnswer): ProofAnswer => ({
+  const toProof = ({ statusAfterRead: status, ...rest }: ProofAnswer, i: number): ProofAnswer => ({
     ...rest,
+    connectedPeers: (links[i] ?? []).map(getId),
     statusAfterRead: rest.served && status !== null ? { ...status, ...toIdentity(status) } : null,
   });
   const pods = situation.pods.map(({ dataRecord, ...one }) => ({
@@ -345,8 +375,8 @@ function toMetricsScene({ situation, answers, proof }: Scene, isListEstimated: b
   }));
   return {
     situation: { ...situation, pods, guards: situation.guards.map((guard) => ({ ...guard, access: 'metrics' })) },
-    answers: new Map(Array.from(answers, ([name, answer]) => [name, toAnswer(answer)])),
-    proof: new Map(Array.from(proof, ([name, answer]) => [name, toProof(answer)])),
+    answers: new Map(Array.from(answers, ([name, answer], i) => [name, toAnswer(answer, i)])),
+    proof: new Map(Array.from(proof, ([name, answer], i) => [name, toProof(answer, i)])),
   };
 }
 

@@ -322,8 +322,8 @@ describe('an etcd cluster that is asked by its metrics', { timeout: 600_000 }, (
   test.each([
     ['proof', 49, /count no more/],
     ['ledger', 17, /count no more/],
-    ['leaderRead', 163, /count no more/],
-    ['leaderRead', 205, /is deleted and leads/],
+    ['leaderRead', 188, /count no more/],
+    ['leaderRead', 294, /is deleted and leads/],
   ] as const)('is not safe without %s (seed %i)', async (part, seed, violation) => {
     await simulateAsync(seed, FULL_DESIGN, exact);
     // After a change of the simulation, the search names a seed that fails.

@@ -133,6 +133,7 @@ const PROOF_PHRASES = {
   NoLeader: 'no leader',
   LeaderDisrupted: "the leader's own pod is about to be deleted",
   JustElected: 'it has just been elected leader',
+  NotConnected: 'they reach the leader, but too few of each other to elect a new one',
   NoVoterLeft: 'no healthy voter would be left',
   NoStatusAfterRead: 'did not answer after its read',
   OtherIdentity: 'changed its identity',

@@ -13,6 +13,8 @@ interface ClusterGroup {
 /** Names no pod to replace: pods that were added to a cluster of one can form a larger cluster that is empty. */
 const ADVICE = `before you replace a pod, check which cluster has your data: it may be the smaller one. If you have just added replicas, scale back: not every chart can add members. If the clusters are meant to be separate, make the EtcdGuard's selector match only one of them. See ${formatRepairLink('a-member-has-bootstrapped-its-own-cluster')}`;
 
+const CHECK_ADVICE = `before you add or replace a member, check which cluster has your data: the one with the quorum may be empty. See ${formatRepairLink('a-member-has-bootstrapped-its-own-cluster')}`;
+
 /** Says which of an EtcdGuard's pods belongs to which etcd cluster, and what to do about there being several. */
 export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | null): {
   readonly cause: string;
@@ -23,6 +25,9 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
     clusterId === NO_CLUSTER_ID ? formatNames(pods) : `${formatNames(pods)} for cluster id ${clusterId}`,
   );
   const clusterCount = groups.filter(formsQuorum).length;
+  const first = groups.find(formsQuorum);
+  if (clusterCount === 1 && first?.answer.fromMetrics?.displacedPods?.length)
+    return { cause: describeForeignPods(first.answer.fromMetrics.displacedPods, first.pods), advice: CHECK_ADVICE };
   const count = clusterCount > 2 ? clusterCount : 'two';
   const cause = `its pods answer for ${count} clusters, each with a quorum (${parts.join('; ')})`;
   return { cause, advice: ADVICE };
@@ -43,6 +48,10 @@ export function describeVolumesOfAnotherCluster(
   },
 ): { readonly cause: string; readonly advice: string } | null {
   if (view?.memberListState !== 'agreed') return null;
+  if (view.foreignPods?.length) {
+    const memberPods = view.members.flatMap((member) => member.pods);
+    return { cause: describeForeignPods(view.foreignPods, memberPods), advice: CHECK_ADVICE };
+  }
   const others = pods.flatMap(({ name, dataRecord }) => {
     const answer = answers?.get(name);
     const clusterId = answer?.kind === 'status' ? answer.clusterId : dataRecord?.clusterId;
@@ -53,8 +62,14 @@ export function describeVolumesOfAnotherCluster(
   const ids = formatNames([...new Set(others.map(({ clusterId }) => clusterId))]);
   return {
     cause: `the volumes of ${names} belong to another etcd cluster (cluster id ${ids}) than the one with a quorum (cluster id ${view.clusterId})`,
-    advice: `before you add or replace a member, check which cluster has your data: the one with the quorum may be empty. See ${formatRepairLink('a-member-has-bootstrapped-its-own-cluster')}`,
+    advice: CHECK_ADVICE,
   };
+}
+
+/** Metrics have no cluster id, so the cluster with the quorum is named by its pods. */
+function describeForeignPods(foreignPods: readonly string[], memberPods: readonly string[]): string {
+  const [foreign, members] = [foreignPods, memberPods].map((pods) => formatNames(pods.toSorted(compareNames)));
+  return `${foreign} may belong to another etcd cluster than the one with a quorum (${members})`;
 }
 
 function formsQuorum({ pods, answer: { memberList } }: ClusterGroup): boolean {

@@ -2,6 +2,7 @@
 
 import type { MemberId } from '../member-id.ts';
 import { NO_CLUSTER_ID, type StatusAnswer } from '../situation.ts';
+import { listDisplacedPods, listForeignPods } from './foreign-pods.ts';
 import type { PodMetrics } from './member-metrics.ts';
 import { estimateList, findExactList, getNamedLeader, listSilentPeers, type MetricsRound } from './members.ts';
 
@@ -33,8 +34,10 @@ export function toStatusAnswer(member: PodMetrics, round: MetricsRound): StatusA
     appliedIndex: member.appliedIndex,
     corrupt: [],
     noSpace: [],
+    foreignPods: ids === null ? [] : listForeignPods(member, ids, round),
     fromMetrics: {
       isListEstimated: exactList === null,
+      displacedPods: ids === null ? [] : listDisplacedPods(member, ids, round),
       silentPeers: silentPeers.map((id) => ({ id, name: getName(id) })),
     },
   };

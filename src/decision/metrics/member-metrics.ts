@@ -19,4 +19,6 @@ export interface MemberMetrics {
 /** The metrics of the member in one pod. */
 export interface PodMetrics extends MemberMetrics {
   readonly pod: string;
+  /** Set if the member claims to lead, but has failed /health. `isLeader` is then false. */
+  readonly hasFailedAsLeader?: true;
 }

@@ -6,16 +6,29 @@ import type { PodMetrics } from './member-metrics.ts';
 /** Returns the only member that claims to lead and knows this member. The leader of another cluster does not know it. */
 function findLeader(member: PodMetrics, all: readonly PodMetrics[]): PodMetrics | null {
   if (member.isLeader) return member;
-  const [leader = null, rival] = all.filter(
-    ({ isLeader, members, connectedPeers, disconnectedPeers }) =>
-      isLeader && (members ?? [...connectedPeers, ...disconnectedPeers]).includes(member.id),
-  );
+  const [leader = null, rival] = all.filter((other) => other.isLeader && knows(other, member));
   return rival === undefined ? leader : null;
+}
+
+function knows({ members, connectedPeers, disconnectedPeers }: PodMetrics, other: PodMetrics): boolean {
+  return (members ?? [...connectedPeers, ...disconnectedPeers]).includes(other.id);
+}
+
+/**
+ * True if two members of one cluster claim to lead, as when the old leader's disk hangs. Each has to know the other,
+ * because a pod that has bootstrapped a cluster of its own can have the id of its former member.
+ */
+function areRivals(a: PodMetrics, b: PodMetrics): boolean {
+  return a.isLeader && b.isLeader && a.id !== b.id && knows(a, b) && knows(b, a);
 }
 
 /** Returns the leader that the member would name in a Status call, or null if it has none. */
 export function getNamedLeader(member: PodMetrics, all: readonly PodMetrics[]): MemberId | null {
-  return member.hasLeader ? (findLeader(member, all)?.id ?? UNNAMED_LEADER) : null;
+  if (!member.hasLeader) return null;
+  const leader = findLeader(member, all);
+  if (leader === null) return UNNAMED_LEADER;
+  // A deposed leader that has not noticed it follows nobody.
+  return member.hasFailedAsLeader ? member.id : leader.id;
 }
 
 /** Returns the member's own list, or during an upgrade to etcd 3.6 that of a peer. Returns null if there is neither. */
@@ -38,19 +51,25 @@ export function listSilentPeers({ connectedPeers }: PodMetrics, all: readonly Po
 /**
  * Returns the pods whose members have to pass a health check before the list is estimated. A leader that is connected to
  * no majority is either cut off, or its other peers were removed, or it wrongly counts working peers as disconnected.
+ * Of rival leaders, only the real one can pass.
  */
 export function listDoubtfulPods(all: readonly PodMetrics[], size: number): readonly string[] {
   const leaders = all.filter((one) => needsSize(one, all) && countRoom(one, all, size) > one.connectedPeers.length);
   const peers = all.filter(({ id }) => leaders.some(({ disconnectedPeers }) => disconnectedPeers.includes(id)));
-  return [...leaders, ...peers.filter(({ hasLeader }) => hasLeader)].map(({ pod }) => pod);
+  const rivals = all.filter((one) => all.some((other) => areRivals(one, other)));
+  return [...leaders, ...peers.filter(({ hasLeader }) => hasLeader), ...rivals].map(({ pod }) => pod);
 }
 
 /** Corrects the metrics by the health checks, whose results are by pod name. */
 export function withHealth(all: readonly PodMetrics[], isHealthy: ReadonlyMap<string, boolean>): readonly PodMetrics[] {
   const working = new Set(all.filter(({ pod }) => isHealthy.get(pod) === true).map(({ id }) => id));
   return all.map((member) => {
-    // A follower of this former leader must not count as a member that knows of no leader.
-    if (isHealthy.get(member.pod) === false) return { ...member, isLeader: false, hasLeader: member.isLeader };
+    if (isHealthy.get(member.pod) === false) {
+      // A follower of this former leader must not count as a member that knows of no leader.
+      return member.isLeader
+        ? { ...member, isLeader: false, hasFailedAsLeader: true }
+        : { ...member, hasLeader: false };
+    }
     if (!member.isLeader) return member;
     const { connectedPeers, disconnectedPeers } = member;
     return {

@@ -17,6 +17,7 @@ import {
   buildProofStep,
   canRequestProof,
   listProvenVoters,
+  type ProofFailure,
 } from '../proof.ts';
 import { isInDoubt } from '../read-results.ts';
 import type { Reason } from '../situation.ts';
@@ -45,6 +46,7 @@ import {
   getTargetName,
 } from '../messages/format.ts';
 import { allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
+import { buildPeerNetworkAdvice } from '../messages/peer-network.ts';
 import { describeProofFailure } from '../messages/causes.ts';
 import { buildObstacleAdvice, describeObstacle } from '../messages/obstacle.ts';
 import { buildSettingsAdvice } from '../messages/unhealthy-member.ts';
@@ -233,8 +235,7 @@ function describeAnsweringLeader(context: MessageContext, leaderClause: string, 
         `The others have not shown that they work without it: ${describeProofFailure(failure)}.`,
         handOffFailure,
       ],
-      next: buildFailedProofAdvice(context),
-      offersOverride: findAlarmAdvice(context.situation) !== null,
+      ...adviseOnFailedProof(context, failure),
     };
   }
   const { handOff } = context.situation;
@@ -249,6 +250,11 @@ function describeAnsweringLeader(context: MessageContext, leaderClause: string, 
   const delay = handOff.kind === 'failed' ? null : describeDelay(context);
   if (delay !== null) return { why: [`${leaderClause}, and ${delay.cause}.`], next: [delay.advice] };
   return { why: [`${leaderClause}.`, handOffFailure], ...adviseOnHealthyLeader(context) };
+}
+
+function adviseOnFailedProof(context: MessageContext, failure: ProofFailure): Omit<PodDenial, 'why'> {
+  if (failure.kind === 'NotConnected') return { next: [buildPeerNetworkAdvice(context)], offersOverride: true };
+  return { next: buildFailedProofAdvice(context), offersOverride: findAlarmAdvice(context.situation) !== null };
 }
 
 /** Says what holds up a caller who could otherwise remove the leader. Returns null for any other caller. */

@@ -1,10 +1,10 @@
 import type { Advice } from '../../text/denial.ts';
 import { hasQuorum, isClusterOfOne } from '../cluster-view.ts';
 import {
-  answersForAnotherCluster,
   findLastCopyRisk,
   hasNeverSeenQuorum,
   isAskedByMetrics,
+  isOfAnotherCluster,
   losesVolume,
   type MessageContext,
   type RuleContext,
@@ -33,7 +33,7 @@ import {
 import { buildSilentMetricsAdvice, describeUnnamedLeader } from '../messages/by-metrics.ts';
 import { describeChangedCredentials } from '../messages/rejected-credentials.ts';
 import { formatRepairLink } from '../messages/repair-page.ts';
-import { describeSeveralClusters } from '../messages/several-clusters.ts';
+import { describeSeveralClusters, describeVolumesOfAnotherCluster } from '../messages/several-clusters.ts';
 import { describeOnlyVoterLoss } from './quorum-at-risk.ts';
 import { evaluateAfterQuery, allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
 import { describeCause, describeProofFailure } from '../messages/causes.ts';
@@ -42,6 +42,7 @@ import { findOutOfReachAdvice, listElsewhereAdvice } from '../messages/out-of-re
 import { findMissingPodsAdvice } from '../messages/missing-pods.ts';
 import { listAdmitAdvice } from '../messages/network-policy.ts';
 import { findNotStartedAdvice } from '../messages/not-started.ts';
+import { buildPeerNetworkAdvice } from '../messages/peer-network.ts';
 import { listProxyAdvice } from '../messages/proxy.ts';
 import { describeTlsSwitch } from '../messages/tls-switch.ts';
 import { buildObstacleAdvice, describeObstacle } from '../messages/obstacle.ts';
@@ -113,7 +114,7 @@ export const ownCluster: Rule = {
 function mayLeaveOneOfSeveralClusters(context: RuleContext): boolean {
   const { guard, view, answer, situation } = context;
   if (guard?.policy.quorum !== 'Warn') return false;
-  const hasSeveralClusters = view?.memberListState === 'conflicting' || answersForAnotherCluster(context);
+  const hasSeveralClusters = view?.memberListState === 'conflicting' || isOfAnotherCluster(context);
   const isUndisturbed = situation.obstacle === null && situation.handOff.kind === 'not-attempted';
   const keepsData =
     answer?.kind === 'status' ? situation.target.data.kind === 'retained' : canMoveFromLostNode(context);
@@ -132,8 +133,8 @@ export const noAgreedMemberList: Rule = {
 export const foreignCluster: Rule = {
   id: 'foreign-cluster',
   reason: 'Unverifiable',
-  description: 'the pod answers for another cluster',
-  applies: (context) => evaluateAfterQuery(context, answersForAnotherCluster),
+  description: 'the pod answers for another cluster, or by metrics may belong to another',
+  applies: (context) => evaluateAfterQuery(context, isOfAnotherCluster),
   outcome: applyUnknownPolicy,
 };
 
@@ -316,9 +317,14 @@ function describeUnclearCluster(context: MessageContext): string | null {
       ? null
       : describeMissingMemberList(context.view.memberListState, formatSilentPodsSuffix(context));
   if (noAgreedList !== null) return noAgreedList;
-  if (answersForAnotherCluster(context)) return 'the pod answers for another cluster';
+  if (isOfAnotherCluster(context))
+    return findOtherClusterByMetrics(context)?.cause ?? 'the pod answers for another cluster';
   if (context.view?.leader.kind === 'confirmed') return null;
   return `no quorum of voters agrees on a leader${formatSilentPodsSuffix(context)}`;
+}
+
+function findOtherClusterByMetrics({ view, situation }: MessageContext) {
+  return view?.foreignPods === undefined ? null : describeVolumesOfAnotherCluster(view, situation);
 }
 
 /** Returns the suggested steps for the cause. */
@@ -327,7 +333,9 @@ function suggestNextSteps(context: MessageContext): readonly Advice[] {
   if (currentObstacle !== null) return [buildObstacleAdvice(currentObstacle)];
   if (context.view?.memberListState === 'conflicting')
     return [[describeSeveralClusters(context.situation.answers).advice]];
-  if (answersForAnotherCluster(context)) {
+  if (isOfAnotherCluster(context)) {
+    const otherCluster = findOtherClusterByMetrics(context);
+    if (otherCluster !== null) return [[otherCluster.advice]];
     const link = formatRepairLink('a-member-has-bootstrapped-its-own-cluster');
     return [[`check what it runs, and which cluster it has joined: see ${link}`]];
   }
@@ -335,6 +343,7 @@ function suggestNextSteps(context: MessageContext): readonly Advice[] {
 }
 
 function suggestStepsForMembers(context: MessageContext): readonly Advice[] {
+  if (findProofFailure(context)?.kind === 'NotConnected') return [buildPeerNetworkAdvice(context)];
   if (context.view?.leader.kind === 'confirmed') return buildFailedProofAdvice(context);
   const elsewhere = [...listProxyAdvice(context.situation), ...listElsewhereAdvice(context.situation)];
   if (listSilentPods(context).length === 0) return elsewhere.length > 0 ? elsewhere : buildFailedProofAdvice(context);

@@ -47,7 +47,12 @@ export function askByMetrics(client: MetricsClient, hints: MetricsHints): EtcdCl
       const all = listMetrics(readings);
       const toProof = (pod: string, one: Outcome<MemberMetrics>): ProofAnswer =>
         one.ok
-          ? { served: true, statusAfterRead: toIdentity({ ...one.value, pod }, all), cause: null }
+          ? {
+              served: true,
+              statusAfterRead: toIdentity({ ...one.value, pod }, all),
+              connectedPeers: one.value.connectedPeers,
+              cause: null,
+            }
           : { served: false, statusAfterRead: null, cause: toCause(one.failure, timeoutMs) };
       return new Map(Array.from(readings, ([pod, one]) => [pod, toProof(pod, one)]));
     },

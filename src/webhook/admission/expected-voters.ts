@@ -1,4 +1,4 @@
-import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
+import { buildClusterView, toViewForStatus, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Answer, Guard } from '../../decision/situation.ts';
 import type { GuardedCluster } from './guard-source.ts';
 
@@ -25,14 +25,14 @@ export async function readGuardWithExpectedVoters(
   return { ...guard, voters: Math.min(formerVoters.count, replicas) };
 }
 
-/** Builds the cluster view from a complete round of answers, using the expected number of voters. */
+/** Builds the view for the status from a complete round of answers, using the expected number of voters. */
 export async function readCurrentView(
   cluster: GuardedCluster,
   answers: ReadonlyMap<string, Answer>,
   timeoutMs: number,
   fallbackReplicas = 0,
 ): Promise<ClusterView> {
-  const view = buildClusterView(cluster, answers);
+  const view = toViewForStatus(buildClusterView(cluster, answers));
   const guard = await readGuardWithExpectedVoters(cluster, view, timeoutMs, fallbackReplicas);
   return guard === cluster.guard ? view : buildClusterView({ ...cluster, guard }, answers);
 }
