@@ -67,6 +67,6 @@ async function measure(bench: Bench, installations: ByAccess<Installation>): Pro
 /** Throws unless all EtcdGuards ask etcd in this way. Otherwise the figures would be published under the wrong name. */
 async function assertAccess(installation: Installation, access: Access): Promise<void> {
   const expected = access === 'metrics' ? 'metrics' : 'client';
-  const others = (await installation.listGuards()).filter((guard) => getEtcdAccess(guard) !== expected);
+  const others = (await installation.listGuards()).filter((guard) => getEtcdAccess(guard).kind !== expected);
   if (others.length > 0) throw new Error(`${others.length} EtcdGuards don't have the access "${expected}"`);
 }

@@ -1,5 +1,6 @@
 /** Decides whether a PersistentVolumeClaim with etcd data may be deleted. The decision table is `ROWS`. */
 import { isExempt, mayBeGarbageCollector } from '../decision/callers.ts';
+import { isInForce } from '../decision/etcd-access.ts';
 import type { RuleContext } from '../decision/rule-context.ts';
 import {
   hasQuorum,
@@ -390,7 +391,7 @@ export function isPodReady({ situation: { claim, pods } }: EvaluationForRules): 
 function hasNeverSeenQuorum({ situation, view }: EvaluationForRules): boolean | QueryStep {
   const { guards, obstacle, claim } = situation;
   // A claim is protected from its member's first answer on, whether or not a quorum has answered.
-  if (guards[0]?.neverSawQuorum !== true || claim.protectedBy !== undefined) return false;
+  if (guards[0] === undefined || isInForce(guards[0]) || claim.protectedBy !== undefined) return false;
   // After a transient failure, the next attempt may well see a quorum.
   if (obstacle !== null && obstacle.kind !== 'Misconfigured') return false;
   if (view === null) return obstacle === null ? QUERY_STEP : true;

@@ -7,6 +7,7 @@ import {
   type ViewForRules,
   type MemberView,
 } from './cluster-view.ts';
+import { isInForce, usesMetrics } from './etcd-access.ts';
 import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER, type LastCopyRisk } from './last-copy.ts';
 import type { MemberId } from './member-id.ts';
 import type {
@@ -82,7 +83,7 @@ export function isOfAnotherCluster({ view, answer, memberId, situation }: RuleCo
 
 /** True if etcd-guard asks etcd by its metrics, and so can't move leadership. */
 export function isAskedByMetrics({ guard }: Pick<RuleContext, 'guard'>): boolean {
-  return guard?.access === 'metrics';
+  return guard !== null && usesMetrics(guard);
 }
 
 /** True if a quorum of voters names the target as leader. */
@@ -97,7 +98,7 @@ export function isConfirmedLeader({ view, memberId }: RuleContext): boolean {
  * is then false.
  */
 export function hasNeverSeenQuorum({ guard, view, situation: { obstacle } }: RuleContext): boolean {
-  if (guard?.neverSawQuorum !== true || (view !== null && hasQuorum(view))) return false;
+  if (guard === null || isInForce(guard) || (view !== null && hasQuorum(view))) return false;
   return obstacle === null || obstacle.kind === 'Misconfigured';
 }
 

@@ -2,6 +2,7 @@ import type { OrdinalRange } from './ordinals.ts';
 import type { MemberId } from './member-id.ts';
 import { type MemberSetup, type TemplateUpdate } from './member-setup.ts';
 import type { Cause, NamedMember } from './cause.ts';
+import type { EtcdAccess } from './etcd-access.ts';
 
 // The input of a decision on deleting or evicting a pod. The pod under review is called the target.
 //
@@ -94,23 +95,14 @@ export interface StatefulSetState extends OrdinalRange {
   readonly templateUpdate?: TemplateUpdate | undefined;
 }
 
-/**
- * How an EtcdGuard asks etcd: with the etcd client, by the pages /metrics and /health, or not at all, in which case it
- * keeps only the data. Only the client can move leadership.
- */
-export type EtcdAccess = 'client' | 'metrics' | 'none';
-
 /** An EtcdGuard that selects the pod. */
 export interface GuardForRules {
   readonly namespace: string;
   readonly name: string;
   readonly policy: Policy;
-  /** Absent if it is `client`. */
-  readonly access?: Exclude<EtcdAccess, 'client'>;
+  readonly access: EtcdAccess;
   /** Set if the EtcdGuard is suspended because etcd is being shut down on purpose. */
   readonly suspended?: true;
-  /** Set only if it is certain that no quorum of this cluster has ever been seen. */
-  readonly neverSawQuorum?: true;
   /** The expected number of voters. Defaults to the current number. */
   readonly voters?: number;
   /** Set if the cluster had, and was expected to have, a single voter when it was last seen. */

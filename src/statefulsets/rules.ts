@@ -6,6 +6,7 @@ import {
   type MemberView,
   type ViewForRules,
 } from '../decision/cluster-view.ts';
+import { isInForce } from '../decision/etcd-access.ts';
 import type { LastCopyRisk } from '../decision/last-copy.ts';
 import type { DeletionProtector } from '../decision/messages/deletion-protection.ts';
 import { protectsData } from '../decision/rule-context.ts';
@@ -139,7 +140,7 @@ function removesOnlyFormerVoters({ removedPods, view, lastCopyRisk }: Observatio
  */
 function mayDeleteData(shrink: ShrinkForRules, view: ViewForRules): boolean {
   const { operation, deletesClaims, from, guards } = shrink;
-  const hasSeenEtcd = guards[0].neverSawQuorum !== true || view.leader.kind === 'leaderless';
+  const hasSeenEtcd = isInForce(guards[0]) || view.leader.kind === 'leaderless';
   const takesClaims = deletesClaims === true && (from > 0 || operation === 'delete');
   return (takesClaims || losesDataByPausing(shrink)) && hasSeenEtcd;
 }
@@ -157,14 +158,14 @@ function risksOnlyDowntime(
 
 /** True if `policy.unknown` allows the request although etcd's health can't be determined. */
 function canAllowUnverified(
-  { guards: [{ policy, neverSawQuorum }], deletesClaims }: ShrinkForRules,
+  { guards: [{ policy, access }], deletesClaims }: ShrinkForRules,
   { view, isTransient }: ObservationForRules,
 ): boolean {
   if (policy.unknown === 'Allow') return !deletesClaims;
   // `AllowUntilSeen` assumes that an etcd whose quorum was never seen has no data. But data might exist if members
   // answer without a leader, or if etcd-guard itself failed to query them.
   if (deletesClaims && (isTransient === true || view.leader.kind === 'leaderless')) return false;
-  return policy.unknown === 'AllowUntilSeen' && neverSawQuorum === true;
+  return policy.unknown === 'AllowUntilSeen' && !isInForce({ access });
 }
 
 /** Returns the voters that run, or may run, in these pods. */

@@ -1,3 +1,4 @@
+import { isInForce } from '../decision/etcd-access.ts';
 import {
   createDeadline,
   getReadTimeoutMs,
@@ -128,7 +129,7 @@ export function serveKubernetes(
  * only to inject files into the pods.
  */
 function runsNoEtcd({ facts, clusters: [{ guard }] }: GuardedStatefulSet): boolean {
-  return facts.noSignOfEtcd && guard.neverSawQuorum === true;
+  return facts.noSignOfEtcd && !isInForce(guard);
 }
 
 /** Reads the StatefulSet and its guards from the API server, uncached. Returns null if no guard selects its pods. */

@@ -1,5 +1,6 @@
+import { isDataOnly } from '../decision/etcd-access.ts';
 import { isAutoMade } from '../kubernetes/guards/auto-made.ts';
-import { hasSeenQuorumOrIsSuspended } from '../kubernetes/guards/precedence.ts';
+import { isInForceOrSuspended } from '../kubernetes/guards/precedence.ts';
 import { matchesLabels, formatSelector } from '../kubernetes/guards/label-selector.ts';
 import type { ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import type { EtcdGuard } from '../kubernetes/guards/guard-resource.ts';
@@ -52,7 +53,7 @@ export function buildAcceptedCondition(resolved: GuardWithContext): AcceptedCond
   if (guard === null) return buildFalseCondition('Invalid', problem);
   if (guard.spec.suspend === true) return checkOverlap(resolved) ?? buildSuspendedCondition();
   // Its namespace lacks the label on purpose, so this comes before the other gaps.
-  if (resolved.cluster.guard.access === 'none') {
+  if (isDataOnly(resolved.cluster.guard)) {
     const { reason, message } = buildDataOnlyGap(resolved.object, resolved.unprotectedClaims);
     return checkOverlap(resolved) ?? buildFalseCondition(reason, message);
   }
@@ -95,9 +96,7 @@ function checkOverlap({ object, snapshot, namespaceGuards }: GuardWithContext): 
   const userGuards = others.filter((other) => !other.autoMade);
   if (!isAutoMade(object.metadata)) return buildOverlapCondition(userGuards.map(({ name }) => name));
   // The user guards that take precedence, as in `keepGuardsWithPrecedence`.
-  const superseding = userGuards.filter(
-    (other) => other.hasSeenQuorumOrIsSuspended || !hasSeenQuorumOrIsSuspended({ object }),
-  );
+  const superseding = userGuards.filter((other) => other.isInForceOrSuspended || !isInForceOrSuspended({ object }));
   return superseding.length > 0
     ? buildYieldCondition(superseding.map(({ name }) => name))
     : buildOverlapCondition(autoMade.map(({ name }) => name));

@@ -1,6 +1,7 @@
 import { getProcessActiveMs, type ActiveMs } from '../concurrency/clock.ts';
 import type { IsBusy } from '../concurrency/yield.ts';
 import { getQuorumSize, hasQuorum } from '../decision/cluster-view.ts';
+import { isDataOnly, withoutMetrics } from '../decision/etcd-access.ts';
 import { lacksUser } from '../decision/messages/rejected-credentials.ts';
 import { areMetricsSilent } from '../decision/metrics-silence.ts';
 import { findCause } from '../decision/situation.ts';
@@ -58,20 +59,20 @@ export class AccessChooser {
     return this.#silenceEndsAtMs - this.#reader.nowMs();
   }
 
-  /** `withoutMetrics` is the guard after a round with the etcd client, or with no answers if it has no credentials. */
-  async choose(withoutMetrics: AskedGuard, options: RoundOptions): Promise<AccessChoice> {
-    const { snapshot, storedStatus } = withoutMetrics.resolved;
+  /** `withClient` is the guard after a round with the etcd client, or with no answers if it has no credentials. */
+  async choose(withClient: AskedGuard, options: RoundOptions): Promise<AccessChoice> {
+    const { snapshot, storedStatus } = withClient.resolved;
     const stored = getStoredMetricsCondition(storedStatus);
-    const unused = { ...withoutMetrics, clientRound: withoutMetrics.round, condition: null };
+    const unused = { ...withClient, clientRound: withClient.round, condition: null };
     this.#silenceEndsAtMs = Infinity;
     // A failed read says nothing about etcd.
     if (snapshot === null) return { ...unused, condition: stored };
-    if (stored === null ? !mayBegin(snapshot, withoutMetrics.round) : isClientWorking(withoutMetrics.round))
-      return unused;
+    if (stored === null ? !mayBegin(snapshot, withClient.round) : isClientWorking(withClient.round)) return unused;
     if (!haveMetricsListeners(snapshot.object, snapshot.livePods))
       return stored === null ? unused : { ...unused, end: 'no-listener' };
     const recentPodCount = this.#countRecentPods(snapshot);
-    const resolved = this.#reader.withAccess(withoutMetrics.resolved, { access: 'metrics', recentPodCount });
+    const access = { kind: 'metrics', fallback: withoutMetrics(snapshot.access) } as const;
+    const resolved = this.#reader.withAccess(withClient.resolved, { access, recentPodCount });
     const { round, isOwnFault } = await this.#ask(resolved, options);
     const chosen = { ...unused, resolved, round, metricsRound: round, condition: buildMetricsCondition(round) };
     if (stored === null) return isReadyToProtect(chosen) ? chosen : { ...unused, metricsRound: round };
@@ -109,7 +110,7 @@ export class AccessChooser {
 
 /** Only an auto-made guard without credentials begins to use the metrics, and only if etcd does not let it in. */
 function mayBegin({ object, guard, access }: ClusterSnapshot, { answers }: RoundResult): boolean {
-  const isLockedOut = access === 'none' || [...answers.values()].some(lacksUser);
+  const isLockedOut = isDataOnly({ access }) || [...answers.values()].some(lacksUser);
   return isLockedOut && isAutoMade(object.metadata) && !hasCredentials(guard);
 }
 

@@ -1,4 +1,5 @@
 import type { ClusterView } from '../decision/cluster-view.ts';
+import { usesMetrics } from '../decision/etcd-access.ts';
 import { isInDoubt, listHealthyVoters, withReadResults } from '../decision/read-results.ts';
 import type { RoundOptions } from '../etcd/types.ts';
 import type { GuardedCluster } from '../webhook/admission/guard-source.ts';
@@ -23,7 +24,7 @@ export async function checkByReadsIfInDoubt(
   timeoutMs: number,
   options: RoundOptions = {},
 ): Promise<ClusterView> {
-  const isByMetrics = cluster.guard.access === 'metrics';
+  const isByMetrics = usesMetrics(cluster.guard);
   const hasDoubt = listHealthyVoters(round.view).some((voter) => isByMetrics || isInDoubt(voter, cluster.pods));
   return hasDoubt ? checkByReads(cluster, round, timeoutMs, options) : round.view;
 }

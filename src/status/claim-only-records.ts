@@ -1,3 +1,4 @@
+import { isInForce, usesMetrics } from '../decision/etcd-access.ts';
 import { API_TIMEOUT_MS, onApiError } from '../kubernetes/api/api.ts';
 import { claimsIn } from '../kubernetes/api/resources.ts';
 import { isAutoMade } from '../kubernetes/guards/auto-made.ts';
@@ -37,9 +38,10 @@ export async function readClaimOnlyRecords(
  * A guard adds records until it sees a quorum, and while it asks by metrics. A user's guard adds them only to those
  * that it has inherited from auto-protect: it may be part of a chart, whose uninstallation would no longer finish.
  */
-function addsRecords({ object, guard, access }: ClusterSnapshot, hasQuorumNow: boolean): boolean {
+function addsRecords(snapshot: ClusterSnapshot, hasQuorumNow: boolean): boolean {
+  const { object } = snapshot;
   const mayHaveRecords = isAutoMade(object.metadata) || Object.keys(parseClaimOnlyRecords(object)).length > 0;
-  return mayHaveRecords && (access === 'metrics' || !(guard.hasSeenQuorum || hasQuorumNow));
+  return mayHaveRecords && (usesMetrics(snapshot) || !(isInForce(snapshot) || hasQuorumNow));
 }
 
 /** Once most pods are Ready, the cluster has started, and a pod that is down may have data too. */

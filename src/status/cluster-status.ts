@@ -1,3 +1,4 @@
+import { isDataOnly } from '../decision/etcd-access.ts';
 import { describeSeveralClusters, describeVolumesOfAnotherCluster } from '../decision/messages/several-clusters.ts';
 import { hasVotersWithoutPod, MAY_RUN_ELSEWHERE } from '../decision/messages/out-of-reach.ts';
 import { describeMissingPods } from '../decision/messages/missing-pods.ts';
@@ -141,8 +142,7 @@ interface StatusExtras extends WorkloadConditions, LeftoverConditions {
   readonly InForce: ConditionState | null;
   readonly Injects: ConditionState | null;
   readonly DeletionProtected: ConditionState | null;
-  /** True if a quorum of the cluster has ever been seen. */
-  readonly hasSeenQuorum: boolean;
+  readonly isInForce: boolean;
 }
 
 /** A cluster whose members etcd-guard could not query, and the reason. */
@@ -160,7 +160,7 @@ export function buildClusterStatus(
   cluster: ObservedCluster | UnobservedCluster,
   acceptance: AcceptedCondition,
   now: string,
-  { hasSeenQuorum, ...extras }: StatusExtras = {
+  { isInForce, ...extras }: StatusExtras = {
     InForce: null,
     Injects: null,
     Progressing: null,
@@ -170,15 +170,15 @@ export function buildClusterStatus(
     DataKept: null,
     DeletionProtected: null,
     ...NO_LEFTOVERS.conditions,
-    hasSeenQuorum: true,
+    isInForce: true,
   },
 ): ClusterStatus {
   const conditions = buildConditions(cluster, { Accepted: acceptance, ...extras }, now);
-  const reason = findMostSevereReason(conditions, hasSeenQuorum);
+  const reason = findMostSevereReason(conditions, isInForce);
   const common = { conditions, reason, lastCheckTime: now, quorumSeenTime: null, mode: null };
   if ('failure' in cluster) {
     // Where only the data is kept, 0 would suggest that no pod can be deleted.
-    const disruptionsAllowed = cluster.guard?.access === 'none' ? null : 0;
+    const disruptionsAllowed = cluster.guard !== undefined && isDataOnly(cluster.guard) ? null : 0;
     return { leader: null, ...UNKNOWN_COUNTS, disruptionsAllowed, members: [], ...common };
   }
   const { view } = cluster;
@@ -197,7 +197,7 @@ export function buildClusterStatus(
 
 function buildConditions(
   cluster: ObservedCluster | UnobservedCluster,
-  { Accepted, ...extras }: Omit<StatusExtras, 'hasSeenQuorum'> & { readonly Accepted: AcceptedCondition },
+  { Accepted, ...extras }: Omit<StatusExtras, 'isInForce'> & { readonly Accepted: AcceptedCondition },
   now: string,
 ): readonly ObservedCondition[] {
   const { status, reason, message } = Accepted;
@@ -294,9 +294,9 @@ const SEVERITY_ORDER: readonly string[] = [
  */
 const SEVERITY_ORDER_BEFORE_QUORUM = SEVERITY_ORDER.toSpliced(SEVERITY_ORDER.indexOf('InForce') + 1, 0, 'Injects');
 
-function findMostSevereReason(conditions: readonly ObservedCondition[], hasSeenQuorum: boolean): string | null {
+function findMostSevereReason(conditions: readonly ObservedCondition[], isInForce: boolean): string | null {
   const failing = conditions.filter(({ status }) => status !== 'True');
-  const order = hasSeenQuorum ? SEVERITY_ORDER : SEVERITY_ORDER_BEFORE_QUORUM;
+  const order = isInForce ? SEVERITY_ORDER : SEVERITY_ORDER_BEFORE_QUORUM;
   const [first] = order.flatMap((name) =>
     failing.filter(({ type, reason }) => name === (order.includes(reason) ? reason : type)),
   );

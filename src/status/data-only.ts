@@ -1,8 +1,9 @@
+import { type DataOnlyCause } from '../decision/etcd-access.ts';
 import { describeInitInPod, describeLocalInit } from '../decision/messages/guard-command.ts';
 import { formatCredentialsAdvice } from '../decision/messages/rejected-credentials.ts';
 import type { KubernetesObject } from '../kubernetes/api/api.ts';
 import { listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
-import { getDataOnlyCause, type DataOnlyCause } from '../kubernetes/guards/etcd-access.ts';
+import { getDataOnlyCause } from '../kubernetes/guards/etcd-access.ts';
 import type { NamespacedName } from '../kubernetes/guards/names.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import { describeChartUpgrade } from '../text/chart-value.ts';

@@ -1,3 +1,4 @@
+import { withoutMetrics } from '../decision/etcd-access.ts';
 import { describeHowToProtect } from '../decision/messages/deletion-protection.ts';
 import { formatNames } from '../decision/messages/format.ts';
 import { getBreakGlass, isBreakGlassActive } from '../decision/rules/break-glass.ts';
@@ -5,7 +6,7 @@ import { API_TIMEOUT_MS, onApiError, type KubernetesObject } from '../kubernetes
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import { claimsIn } from '../kubernetes/api/resources.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import { getAccessWithoutMetrics } from '../kubernetes/guards/etcd-access.ts';
+import { getEtcdAccess } from '../kubernetes/guards/etcd-access.ts';
 import {
   getDeletionProtectionField,
   hasDeletionProtection,
@@ -49,7 +50,7 @@ export function buildDeletionProtectedCondition(
     // An etcd without PVCs, such as a control plane's, lacks nothing unless their protection was asked for.
     if (getDeletionProtectionField(guard) === undefined) return null;
     const cause =
-      getAccessWithoutMetrics(guard) === 'none'
+      withoutMetrics(getEtcdAccess(guard)).kind === 'none'
         ? "no PVC is recorded yet. If etcd's pods are Ready and show that their data is on PVCs, check that the CRD of EtcdGuards is up to date (docs/install/upgrading.md)"
         : 'no member with data on a PVC has answered';
     return buildFalseCondition('NoClaimRecorded', `deletion protection is on, but keeps nothing: ${cause}`);

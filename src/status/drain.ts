@@ -1,3 +1,4 @@
+import { usesMetrics } from '../decision/etcd-access.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import { isLeader } from '../decision/cluster-view.ts';
@@ -73,7 +74,7 @@ export function runsLeader({ pod, dryRun, isRecordedLeader = false }: ReviewedPo
   const { view, guard } = dryRun;
   if (view === null) return isRecordedLeader || dryRun.successor !== undefined;
   // By metrics, no hand-off is planned.
-  if (guard?.access === 'metrics') return view.candidateMemberIds(pod.name).some((id) => isLeader(view, id));
+  if (guard && usesMetrics(guard)) return view.candidateMemberIds(pod.name).some((id) => isLeader(view, id));
   return dryRun.successor !== undefined || dryRun.reason === 'LeaderProtected';
 }
 

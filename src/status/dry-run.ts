@@ -1,3 +1,4 @@
+import { isDataOnly } from '../decision/etcd-access.ts';
 import { createDeadline } from '../webhook/admission/deadline.ts';
 import type { GuardSource } from '../webhook/admission/guard-source.ts';
 import type { Mode } from '../webhook/admission/mode.ts';
@@ -96,7 +97,7 @@ export function overrideIfUnprotected(
   protectionGap: ProtectionGap | null,
 ): DryRunResult {
   if (protectionGap === null || result.guard === null || result.reason === 'NotGuarded') return result;
-  if (result.guard.access === 'none') return explainDataOnly(result, pod, protectionGap);
+  if (isDataOnly(result.guard)) return explainDataOnly(result, pod, protectionGap);
   return isUnprotected(pod, protectionGap) ? explainGap(result, pod, protectionGap) : result;
 }
 

@@ -1,4 +1,5 @@
 import { hasQuorum } from '../decision/cluster-view.ts';
+import { isDataOnly, isInForce, usesMetrics } from '../decision/etcd-access.ts';
 import { formatSelector } from '../kubernetes/guards/label-selector.ts';
 import { getLastKnownVoters, hasInjectSpec, type MemberStatus } from '../kubernetes/guards/guard-resource.ts';
 import { compareNames } from '../text/compare-names.ts';
@@ -35,8 +36,7 @@ export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
     object,
     cluster,
     pods: (snapshot?.livePods ?? []).toSorted((a, b) => compareNames(a.name, b.name)),
-    protectionGap:
-      cluster.guard.access === 'none' ? buildDataOnlyGap(object, resolved.unprotectedClaims) : protectionGap,
+    protectionGap: isDataOnly(cluster.guard) ? buildDataOnlyGap(object, resolved.unprotectedClaims) : protectionGap,
     leftovers,
     accepted: buildAcceptedCondition(resolved),
     buildStatus: (roundResult, now) => buildGuardStatus(resolved, roundResult, now),
@@ -58,22 +58,18 @@ export function buildGuardStatus(
   const selector = resolved.snapshot && formatSelector(resolved.snapshot.guard.spec.selector);
   const setup = { guard, pods, selector, placement: getPlacement(resolved) };
   const observedCluster = roundResult === null ? { failure, guard, pods } : { ...roundResult, ...setup };
-  // `quorumSeenTime` is permanent, and the protection by metrics is not.
-  const isByMetrics = guard.access === 'metrics';
-  const quorumSeenTime = getQuorumSeenTime(
-    resolved,
-    !isByMetrics && roundResult !== null && hasQuorum(roundResult.view),
-    now,
-  );
-  const hasSeenQuorum = isByMetrics || quorumSeenTime !== null;
-  const InForce = buildInForceCondition(guard.policy, hasSeenQuorum, observedCluster);
+  const hasQuorumNow = roundResult !== null && hasQuorum(roundResult.view);
+  // `quorumSeenTime` is permanent, and the protection by metrics ends with their listeners.
+  const quorumSeenTime = getQuorumSeenTime(resolved, hasQuorumNow && !usesMetrics(guard), now);
+  const isNowInForce = isInForce(guard) || hasQuorumNow;
+  const InForce = buildInForceCondition(guard.policy, isNowInForce, observedCluster);
   const extras = {
     ...workloadConditions,
     ...(resolved.leftovers ?? NO_LEFTOVERS).conditions,
     InForce,
     Injects: buildInjectsCondition(resolved),
     DeletionProtected: buildDeletionProtectedCondition(resolved.object, resolved.unprotectedClaims),
-    hasSeenQuorum,
+    isInForce: isNowInForce,
   };
   const status = withLastKnownVoters(
     buildClusterStatus(observedCluster, buildAcceptedCondition(resolved), now, extras),
@@ -102,7 +98,7 @@ export function getStoredWorkloadConditions({ storedStatus, cluster }: ResolvedG
     Progressing: find('Progressing'),
     ServiceFound: find('ServiceFound'),
     Authenticated: find('Authenticated'),
-    MetricsReachable: cluster.guard.access === 'metrics' ? getStoredMetricsCondition(storedStatus) : null,
+    MetricsReachable: usesMetrics(cluster.guard) ? getStoredMetricsCondition(storedStatus) : null,
     DataKept: DataKept?.reason === 'ClaimOwnerDeleted' ? DataKept : null,
   };
 }
@@ -127,7 +123,7 @@ function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext):
   const { storedStatus, cluster } = resolved;
   const { expectedVoters = null, quorum = 0, members = [] } = storedStatus;
   // A count from the metrics ends with them. Stored as `voters`, it would mean that the etcd client has seen a quorum.
-  const voters = (cluster.guard.access === 'metrics' ? getLastKnownVoters(storedStatus) : storedStatus.voters) ?? 0;
+  const voters = (usesMetrics(cluster.guard) ? getLastKnownVoters(storedStatus) : storedStatus.voters) ?? 0;
   if (status.voters !== null || voters === 0 || !isSameCluster(resolved)) return status;
   const formerMembers = members.filter(({ id }) => id !== undefined).map(toUnknownMember);
   const formerPods = new Set(formerMembers.map(({ pod }) => pod));

@@ -42,11 +42,11 @@ type AnswersOrFailure = Answers | { readonly failure: string };
  */
 export function buildInForceCondition(
   { unknown: unknownPolicy }: Pick<Policy, 'unknown'>,
-  hasSeenQuorum: boolean,
+  isInForce: boolean,
   result: AnswersOrFailure,
 ): ConditionState | null {
   if (unknownPolicy !== 'AllowUntilSeen') return null;
-  if (hasSeenQuorum) return buildTrueCondition('QuorumSeen', 'a quorum of its etcd has been seen');
+  if (isInForce) return buildTrueCondition('QuorumSeen', 'a quorum of its etcd has been seen');
   if ('failure' in result) return buildFalseCondition('NotInForceNotAsked', `${NEVER_SEEN_MESSAGE}: ${result.failure}`);
   const failures = [...result.answers].flatMap(([pod, answer]) => (answer.kind === 'status' ? [] : [{ pod, answer }]));
   const { reason = 'NotInForceNoQuorum' } =

@@ -1,5 +1,6 @@
 // What the status, the commands and the Events say about a guard that asks etcd by its metrics.
 
+import { isInForce } from '../decision/etcd-access.ts';
 import { CREDENTIALS_LINK } from '../decision/messages/by-metrics.ts';
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import { hasCredentials } from '../kubernetes/guards/auto-made.ts';
@@ -55,9 +56,9 @@ const ENDS = {
 export function buildMetricsLostEvent({ cluster, guard }: ResolvedGuard, end: keyof typeof ENDS): NewEvent {
   // A guard with credentials does not begin to use the metrics again.
   const until = guard !== null && hasCredentials(guard) ? '' : 'the metrics answer again, or ';
-  const effect = cluster.guard.neverSawQuorum
-    ? 'The leader and the quorum are not protected'
-    : "Deletions can't be checked";
+  const effect = isInForce(cluster.guard)
+    ? "Deletions can't be checked"
+    : 'The leader and the quorum are not protected';
   return {
     involvedObjects: [toGuardReference(cluster)],
     type: 'Warning',

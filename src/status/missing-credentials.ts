@@ -1,4 +1,5 @@
 import { hasQuorum } from '../decision/cluster-view.ts';
+import { isDataOnly } from '../decision/etcd-access.ts';
 import {
   describeCertificateLogin,
   formatCredentialsAdvice,
@@ -32,7 +33,7 @@ export async function readAuthenticatedCondition(
   roundOptions: RoundOptions,
 ): Promise<ConditionState | null> {
   const { guard, etcd, endpoints } = withClient.cluster;
-  if (guard.access === 'none') return null;
+  if (isDataOnly(guard)) return null;
   const leader = guard.login === undefined ? endpoints.filter(({ pod }) => pod === withClient.storedStatus.leader) : [];
   const [read] = leader.length === 0 ? [] : (await etcd.prove(leader, READ_TIMEOUT_MS, roundOptions)).values();
   const choice = await pendingChoice;

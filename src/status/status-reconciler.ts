@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isDataOnly, withoutMetrics } from '../decision/etcd-access.ts';
 import { createTimeBudget, OutOfTimeError } from '../webhook/admission/deadline.ts';
 import { GuardSourceError } from '../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../decision/cluster-view.ts';
@@ -8,7 +9,6 @@ import { toObjectKey, parseObjectKey, type NamespacedName } from '../kubernetes/
 import { matchesLabels, mayOverlap } from '../kubernetes/guards/label-selector.ts';
 import { onApiError, toApiError, type KubernetesObject, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
 import type { ClusterReader, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import { getAccessWithoutMetrics } from '../kubernetes/guards/etcd-access.ts';
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
@@ -314,7 +314,7 @@ export class StatusReconciler {
     const { reader, guards, isInjectionInstalled, mode, onObserved } = this.#context;
     const stored = await reader.resolve(object, createTimeBudget(RECONCILE_TIMEOUT_MS, API_TIMEOUT_MS));
     // The etcd client is always tried first, so that it takes over from the metrics as soon as it works.
-    const withClient = reader.withAccess(stored, { access: getAccessWithoutMetrics(object) });
+    const withClient = reader.withAccess(stored, { access: withoutMetrics(stored.cluster.guard.access) });
     // Leave the etcd connections open if the next reconcile comes soon.
     const keepOpenMs = this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
     const pods = stored.snapshot?.livePods ?? [];
@@ -460,14 +460,14 @@ export class StatusReconciler {
 function mayOutdateAutoMadeGuards(guard: CachedGuard, oldGuard: CachedGuard): boolean {
   return (
     !guard.autoMade &&
-    (guard.hasSeenQuorumOrIsSuspended !== oldGuard.hasSeenQuorumOrIsSuspended ||
+    (guard.isInForceOrSuspended !== oldGuard.isInForceOrSuspended ||
       !isDeepStrictEqual(guard.protectedClaimUids, oldGuard.protectedClaimUids))
   );
 }
 
 function toClusterMetrics({ cluster }: ResolvedGuard, view: ClusterView, status: ClusterStatus): ClusterMetrics {
   return {
-    view: cluster.guard.access === 'none' ? null : view,
+    view: isDataOnly(cluster.guard) ? null : view,
     voters: status.voters,
     reservations: cluster.reservations.length,
     pods: cluster.pods.length,

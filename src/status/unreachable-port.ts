@@ -1,3 +1,4 @@
+import { isInForce } from '../decision/etcd-access.ts';
 import { formatGuardCommand } from '../decision/messages/guard-command.ts';
 import { getAskedPort, listBlockedPods, NETWORK_POLICY_LINK } from '../decision/messages/network-policy.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
@@ -20,7 +21,7 @@ export function findUnreachablePortEvent(
 ): NewEvent | null {
   const { guard, pods } = cluster;
   // Such a guard denies nothing, and its status says why.
-  if (guard.suspended === true || guard.neverSawQuorum === true) return null;
+  if (guard.suspended === true || !isInForce(guard)) return null;
   const condition = storedStatus.conditions?.find(({ type, status }) => type === 'Reachable' && status === 'False');
   if (condition === undefined || nowMs - Date.parse(condition.lastTransitionTime) < REPORT_AFTER_MS) return null;
   const blocked = listBlockedPods({ guards: [guard], pods, answers });

@@ -3,7 +3,7 @@ import { describeProblems } from './problems.ts';
 import type { OverallHealth } from './weaknesses.ts';
 import type { NamespacedName } from '../kubernetes/guards/names.ts';
 import { isAutoMade } from '../kubernetes/guards/auto-made.ts';
-import { hasSeenQuorumOrIsSuspended, mayBeSuperseded } from '../kubernetes/guards/precedence.ts';
+import { isInForceOrSuspended, mayBeSuperseded } from '../kubernetes/guards/precedence.ts';
 import type { WatchedGuard } from '../kubernetes/guards/watched-guard.ts';
 import { listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
 import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';
@@ -25,8 +25,7 @@ export interface CachedGuard extends NamespacedName, WatchedGuard, KnownGuard {
   readonly generation: number;
   /** True if auto-protect made the guard. */
   readonly autoMade: boolean;
-  /** True if the guard has seen a quorum or is suspended. */
-  readonly hasSeenQuorumOrIsSuspended: boolean;
+  readonly isInForceOrSuspended: boolean;
   /** The keys of those entries of `status.volumes` whose members have answered. */
   readonly volumeUids: readonly string[];
   /** The uids of the claims that its deletion protection keeps. */
@@ -64,7 +63,7 @@ export function toCachedGuard(object: KubernetesObject): CachedGuard {
     mayBeSuperseded: mayBeSuperseded({ object, guard }),
     ...toKnownGuard(guard),
     autoMade,
-    hasSeenQuorumOrIsSuspended: hasSeenQuorumOrIsSuspended({ object }),
+    isInForceOrSuspended: isInForceOrSuspended({ object }),
     volumeUids,
     protectedClaimUids: listProtectedClaims(object).map((claim) => claim.uid),
     overallHealth,

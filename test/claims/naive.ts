@@ -177,8 +177,9 @@ function hasPassingObstacle({ obstacle }: ClaimSituation): boolean {
 }
 
 /** Rows `pvc-no-sign-of-etcd` and `pvc-quorum-never-seen`, where no quorum is seen now. */
-function judgeUnseen(s: ClaimSituation, { neverSawQuorum, policy }: Guard): Core | null {
-  if (neverSawQuorum !== true || hasPassingObstacle(s) || s.claim.protectedBy) return null;
+function judgeUnseen(s: ClaimSituation, { access, policy }: Guard): Core | null {
+  const neverSawQuorum = access.kind === 'none' || 'neverSawQuorum' in access;
+  if (!neverSawQuorum || hasPassingObstacle(s) || s.claim.protectedBy) return null;
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
   if (s.claim.noSignOfEtcd && !isHeard) return allow('NotAMember', !s.request.dryRun);
   return policy.unknown === 'AllowUntilSeen' ? allow('Unverifiable', !s.request.dryRun) : null;

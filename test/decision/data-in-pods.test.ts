@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { isInForce } from '../../src/decision/etcd-access.ts';
 import type { Policy, Situation } from '../../src/decision/situation.ts';
 import { countCases } from '../fuzz/random.ts';
 import { conclude } from './conclude.ts';
@@ -35,11 +36,7 @@ const EXCEPTIONS: readonly (readonly [name: string, limit: string, applies: (s: 
     ({ request }) => request.user.name === 'system:kube-controller-manager' && request.preconditionUid !== null,
   ],
   ["etcd's operator", ONLY_WARNED, isOperator],
-  [
-    'etcd was never reached, or its metrics are lost',
-    DATA_LOSS,
-    ({ guards }) => guards.some(({ neverSawQuorum }) => neverSawQuorum),
-  ],
+  ['etcd was never reached, or its metrics are lost', DATA_LOSS, ({ guards }) => !guards.every(isInForce)],
 ];
 
 /** A guarded pod that runs, and whose data is on an emptyDir, under auto-protect's policy for either size. */

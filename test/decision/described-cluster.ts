@@ -169,7 +169,7 @@ function buildStatusFacts(words: Words) {
   return {
     ...(words.has('justHealthy') && { wasJustHealthy: true as const }),
     ...(words.has('hadOneVoter') && { hadOneVoter: true as const }),
-    ...(words.has('neverSawQuorum') && { neverSawQuorum: true as const }),
+    access: { kind: 'client', ...(words.has('neverSawQuorum') && { neverSawQuorum: true as const }) } as const,
   };
 }
 

@@ -65,6 +65,7 @@ function situation(target: string, changes: Partial<Situation> = {}): Situation 
           unknown: 'Deny',
           maxRaftLag: 1000,
         },
+        access: { kind: 'client' },
       },
     ],
     pods: IDS.map((_, i) => ({

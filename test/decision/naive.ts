@@ -441,7 +441,7 @@ function countElectors(o: ObservedSituation, candidate: MemberId, proven: readon
 }
 
 function isByMetrics({ guard }: ObservedSituation): boolean {
-  return guard.access === 'metrics';
+  return guard.access.kind === 'metrics';
 }
 
 /** Clause "Another cluster by metrics". The answers say which pods look foreign to each member. */
@@ -583,7 +583,8 @@ function isAhead(o: ObservedSituation, pods: readonly string[], live?: StatusAns
 function wasNeverSeen(s: Situation, guard: Guard, o: ObservedSituation | null): boolean {
   const isSeenNow = o !== null && o.list !== null && o.leader !== null;
   const passes = ['OutOfTime', 'LedgerUnavailable', 'ReadFailed'].includes(s.obstacle?.kind ?? '');
-  return guard.neverSawQuorum === true && !isSeenNow && !passes;
+  const neverSawQuorum = guard.access.kind === 'none' || 'neverSawQuorum' in guard.access;
+  return neverSawQuorum && !isSeenNow && !passes;
 }
 
 /** Row `no-sign-of-etcd`: no sign of etcd in the pod, nor from any other. */
@@ -675,7 +676,7 @@ function handOverIfProven(o: ObservedSituation, id: MemberId, after: After): Cor
   const to = findCandidate(o, after);
   if (to === null || !isProofValid(o, id, after)) return null;
   // Clause "Asking by metrics": etcd transfers leadership itself.
-  if (o.s.request.dryRun || o.guard.access === 'metrics') return decideAsFollower(o, id, after);
+  if (o.s.request.dryRun || o.guard.access.kind === 'metrics') return decideAsFollower(o, id, after);
   return { kind: 'handOff', reason: getFollowerReason(o, id, after), to };
 }
 
@@ -685,7 +686,7 @@ function askDoubtful(o: ObservedSituation, after: After): Core | null {
     o.s.pods.some((pod) => pod.unready === true && listClaimedIds(o, pod).includes(id)) ||
     o.heard.some(({ status }) => status.id === id && status.clusterId === o.clusterId && getLag(o, status) > 0n);
   const mayBeEnough = after.members.length + after.laggards.length >= after.quorum;
-  const hasDoubt = o.guard.access === 'metrics' || after.members.some(isInDoubt);
+  const hasDoubt = o.guard.access.kind === 'metrics' || after.members.some(isInDoubt);
   return mayBeEnough && hasDoubt ? askForProof(o, after) : null;
 }
 

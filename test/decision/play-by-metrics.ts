@@ -4,6 +4,7 @@ import { MAX_METRICS_SILENCE_MS } from '../../src/decision/metrics-silence.ts';
 import { NO_CLUSTER_ID, type Situation, type StatusAnswer } from '../../src/decision/situation.ts';
 import type { MemberMetrics } from '../../src/decision/metrics/member-metrics.ts';
 import type { MetricsHints } from '../../src/etcd/types.ts';
+import { BY_METRICS } from '../fakes/access.ts';
 import { buildCluster, getId, parseMillis, Words } from './described-cluster.ts';
 import type { Description } from './dsl.ts';
 import { reviewByMetrics, UNHEALTHY, type ReadPod } from './metrics-review.ts';
@@ -51,7 +52,7 @@ function toSituation(words: Words, situation: Situation): Situation {
     guards: situation.guards.map((guard) => ({
       ...guard,
       policy: { ...guard.policy, unknown: words.choice('unknown', ['AllowUntilSeen', 'Deny', 'Allow']) },
-      access: 'metrics',
+      access: BY_METRICS,
       lacksSecrets: true,
       ...(!words.has('lockedOut') && { remainingSilenceMs }),
     })),

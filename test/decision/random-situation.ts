@@ -11,6 +11,7 @@ import {
   type Reservation,
   type Situation,
 } from '../../src/decision/situation.ts';
+import { BY_METRICS } from '../fakes/access.ts';
 
 /** Now, in every random situation. */
 export const NOW_MS = Date.UTC(2026, 0, 15, 12);
@@ -374,7 +375,7 @@ function toMetricsScene({ situation, answers, proof }: Scene, sketch: MetricsSke
     ...(dataRecord && { dataRecord: { ...dataRecord, clusterId: NO_CLUSTER_ID } }),
   }));
   return {
-    situation: { ...situation, pods, guards: situation.guards.map((guard) => ({ ...guard, access: 'metrics' })) },
+    situation: { ...situation, pods, guards: situation.guards.map((guard) => ({ ...guard, access: BY_METRICS })) },
     answers: new Map(Array.from(answers, ([name, answer], i) => [name, toAnswer(answer, i)])),
     proof: new Map(Array.from(proof, ([name, answer], i) => [name, toProof(answer, i)])),
   };
@@ -453,7 +454,7 @@ function buildScene(sketch: SceneSketch): Scene {
         ...(sketch.expected !== null && { voters: sketch.expected }),
         ...(sketch.standIns && { membersRunOnNodes: true as const }),
         ...(sketch.hadOneVoter && { hadOneVoter: true as const }),
-        ...(sketch.neverSawQuorum && { neverSawQuorum: true as const }),
+        access: { kind: 'client', ...(sketch.neverSawQuorum && { neverSawQuorum: true }) },
       })),
       pods: numbers.map((i) => podFacts(sketch, i, size)),
       reservations: buildReservations(numbered, numbers, target),

@@ -1,6 +1,7 @@
 import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
 import { hasQuorum } from '../../src/decision/cluster-view.ts';
 import { decide, getClusterView } from '../../src/decision/decide.ts';
+import { isInForce } from '../../src/decision/etcd-access.ts';
 import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import type {
   Answer,
@@ -15,6 +16,7 @@ import type {
   StatusAnswer,
 } from '../../src/decision/situation.ts';
 import type { Allow, HandOffStep } from '../../src/decision/verdict.ts';
+import { BY_METRICS } from '../fakes/access.ts';
 import { CLUSTER_ID, isReady, type SeededRandom, type Member, type SimulatedCluster } from './simulated-cluster.ts';
 import { SimulatedMetrics, type Steps } from './simulated-metrics.ts';
 
@@ -364,9 +366,14 @@ export class SimulatedGuard {
 
   #guard(quorumSeen: boolean): Guard {
     const { shutdown, metrics, unprotected } = this.#shared.surroundings;
-    const guard = { namespace: 'default', name: 'etcd', policy: { ...POLICY, shutdown } };
+    const guard = {
+      namespace: 'default',
+      name: 'etcd',
+      policy: { ...POLICY, shutdown },
+      access: { kind: 'client' } as const,
+    };
     // Auto-protect writes this policy, which must not allow anything while the metrics are in use.
-    if (metrics) return { ...guard, policy: { ...guard.policy, unknown: 'AllowUntilSeen' }, access: 'metrics' };
+    if (metrics) return { ...guard, policy: { ...guard.policy, unknown: 'AllowUntilSeen' }, access: BY_METRICS };
     if (this.#shared.surroundings.acceptsDowntime) {
       const isOfOne = this.#shared.cluster.members.length === 1;
       const policy = { ...guard.policy, quorum: 'Warn', deletionProtection: unprotected !== true } as const;
@@ -374,13 +381,13 @@ export class SimulatedGuard {
     }
     if (this.#shared.surroundings.neverSawQuorum !== true) return guard;
     const policy = { ...POLICY, unknown: 'AllowUntilSeen' } as const;
-    return { ...guard, policy, ...(!quorumSeen && { neverSawQuorum: true }) };
+    return { ...guard, policy, ...(!quorumSeen && { access: { kind: 'client', neverSawQuorum: true } }) };
   }
 
   /** True: it is written down before anything is decided by it. */
   *#sawFirstQuorum(situation: Situation): Generator<void, boolean> {
     const view = getClusterView(situation);
-    if (situation.guards[0]?.neverSawQuorum !== true || view === null || !hasQuorum(view)) return false;
+    if (situation.guards.every(isInForce) || view === null || !hasQuorum(view)) return false;
     yield* this.#pause();
     const shared = this.#shared;
     if (shared.version === this.#version) {

@@ -32,6 +32,7 @@ export function loadedGuard(options: GuardOptions) {
     namespace,
     name,
     policy: policySchema.parse(policy),
+    access: { kind: 'client' },
     ...(suspend && { suspended: true }),
   };
   return { guard, selector, pods: pods.map((pod) => podAt(pod, addresses[pod] ?? getAddress(pod))) };

@@ -216,7 +216,7 @@ function buildSituation(review: Review, isNodeReady: boolean, parts: Parts, surr
       onLostNode: !isNodeReady,
       downCause: isNodeReady && review.reported !== 'runs' ? 'ContainersEnded' : null,
     },
-    guards: [{ namespace: 'default', name: 'etcd', policy }],
+    guards: [{ namespace: 'default', name: 'etcd', policy, access: { kind: 'client' } }],
     pods: listMembers(voters).map(({ name }) => ({
       name,
       address: name !== 'etcd-0' || review.hasAddress ? `${name}:2379` : null,

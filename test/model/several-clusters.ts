@@ -72,7 +72,15 @@ function findAllowReason(state: State, target: number, setup: Setup): string | n
       writesOnlyToClaims,
       onLostNode: state[target] === 'onLostNode',
     },
-    guards: [{ namespace: 'default', name: 'etcd', policy, ...(areStandIns && { membersRunOnNodes: true }) }],
+    guards: [
+      {
+        namespace: 'default',
+        name: 'etcd',
+        policy,
+        access: { kind: 'client' },
+        ...(areStandIns && { membersRunOnNodes: true }),
+      },
+    ],
     pods: ordinals
       .map(getName)
       .map((name) => ({ name, address: `${name}:2379`, hosts: [name], terminating: false, cordoned: false })),

@@ -4,6 +4,7 @@ import type { MemberMetrics } from '../../src/decision/metrics/member-metrics.ts
 import { buildCluster } from '../decision/described-cluster.ts';
 import { parse } from '../decision/dsl.ts';
 import { REFUSED, reviewByMetrics, UNHEALTHY, type ReadPod } from '../decision/metrics-review.ts';
+import { BY_METRICS } from '../fakes/access.ts';
 
 // Every small cluster of a leader and some kinds of peers, reviewed by the real `askByMetrics` and `decide`. Nothing
 // changes during a review: test/decision/simulation.ts covers that.
@@ -145,7 +146,7 @@ async function findAllowReason(
   const situation: Situation = {
     ...EVICTION,
     target: { ...EVICTION.target, name: target.name },
-    guards: EVICTION.guards.map((guard) => ({ ...guard, access: 'metrics', ...(hasStatus && { voters }) })),
+    guards: EVICTION.guards.map((guard) => ({ ...guard, access: BY_METRICS, ...(hasStatus && { voters }) })),
     pods: members
       .filter(hasPod)
       .map(({ name }) => ({ name, address: `${name}:2381`, hosts: [name], terminating: false, cordoned: false })),

@@ -33,7 +33,7 @@ function getReachable(answers: Readonly<Record<string, Answer>>) {
     cordoned: false,
   }));
   const answered = { pods, answers: new Map(Object.entries(answers)) };
-  const guard = { namespace: 'default', name: 'etcd', policy: policy.parse({}) };
+  const guard = { namespace: 'default', name: 'etcd', policy: policy.parse({}), access: { kind: 'client' } as const };
   const view = buildClusterView({ guard, pods, reservations: [] }, answered.answers);
   const status = buildClusterStatus({ view, ...answered }, buildGuardingCondition(pods.length), '2030-01-31T12:00:00Z');
   return status.conditions[0];

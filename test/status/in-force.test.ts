@@ -59,7 +59,13 @@ test.each([
   const answers = new Map<string, Answer>([
     ['etcd-0', { kind: 'error', cause: { kind: 'UserUnknown', method: 'Status', user: null } }],
   ]);
-  const guard = { namespace: 'shop', name: 'kv', policy: policy.parse({ unknown: 'AllowUntilSeen' }), ...settings };
+  const guard = {
+    namespace: 'shop',
+    name: 'kv',
+    policy: policy.parse({ unknown: 'AllowUntilSeen' }),
+    access: { kind: 'client', neverSawQuorum: true } as const,
+    ...settings,
+  };
   const condition = buildInForceCondition(guard.policy, false, { answers, guard });
   expect(condition?.message.includes('kubectl etcd-guard init kv -n shop')).toBe(isAdvised);
 });

@@ -420,7 +420,7 @@ describe('the status of an EtcdGuard', () => {
     expect(readStatus()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
     await advance(60_000);
     etcd.setLeader('etcd-2');
-    const guard = { namespace: 'default', name: 'etcd', policy: policy.parse({}) };
+    const guard = { namespace: 'default', name: 'etcd', policy: policy.parse({}), access: { kind: 'client' } as const };
     const view = buildClusterView({ guard, pods: [], reservations: [] }, new Map());
     reconciler.onReviewed(guard, view);
     await advance(1_000);

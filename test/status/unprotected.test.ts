@@ -15,7 +15,7 @@ function finding(parts: Partial<DryRunResult>): DryRunResult {
     reason: 'LeaderProtected',
     message: 'etcd-0 leads.',
     warnings: [],
-    guard: { namespace: 'shop', name: 'etcd', policy: policy.parse({}) },
+    guard: { namespace: 'shop', name: 'etcd', policy: policy.parse({}), access: { kind: 'client' } },
     view: null,
     via: 'direct',
     ...parts,

@@ -116,7 +116,7 @@ describe.each(GUARDS.filter(({ name }) => name === 'locked'))(
       const guard = api.at('EtcdGuard', 'locked');
       const written = toRecord(guard['status']);
       expect(written['lastCheckTime']).not.toBe(stored['lastCheckTime']);
-      expect([getEtcdAccess(guard), pickLasting(written)]).toEqual(['none', pickLasting(stored)]);
+      expect([getEtcdAccess(guard).kind, pickLasting(written)]).toEqual(['none', pickLasting(stored)]);
     });
   },
 );
@@ -125,7 +125,7 @@ describe.each(GUARDS.filter(({ name }) => name === 'by-metrics'))(
   'the EtcdGuard of $release that is asked by metrics',
   ({ release, name, object }) => {
     test('is opened with that access', () => {
-      expect(getEtcdAccess(load(release, object).at('EtcdGuard', name))).toBe('metrics');
+      expect(getEtcdAccess(load(release, object).at('EtcdGuard', name)).kind).toBe('metrics');
     });
 
     test('keeps that access, its count of voters and its records when its status is written while etcd is down', async () => {
@@ -135,7 +135,7 @@ describe.each(GUARDS.filter(({ name }) => name === 'by-metrics'))(
       const [stored, written] = [toRecord(object['status']), toRecord(guard['status'])];
       expect(written['leader']).toBeUndefined();
       expect(guard).toMatchObject({ metadata: object.metadata, spec: object['spec'] });
-      expect([getEtcdAccess(guard), written['expectedVoters']]).toEqual(['metrics', 3]);
+      expect([getEtcdAccess(guard).kind, written['expectedVoters']]).toEqual(['metrics', 3]);
       expect(pickLasting(written)).toEqual(pickLasting(stored));
     });
   },

@@ -132,6 +132,7 @@ function buildFileGuard(
     namespace: metadata.namespace,
     name: metadata.name,
     policy: spec.policy,
+    access: { kind: 'client' },
     ...(spec.suspend === true && { suspended: true }),
     ...(spec.members.voters !== undefined && { voters: spec.members.voters }),
     ...(spec.members.tls !== undefined && { usesTls: true }),

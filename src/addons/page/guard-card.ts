@@ -1,3 +1,4 @@
+import { isDataOnly, usesMetrics } from '../../decision/etcd-access.ts';
 import type { Reason } from '../../decision/situation.ts';
 import { describeMissingPods } from '../../decision/messages/missing-pods.ts';
 import { toSentence } from '../../text/sentence.ts';
@@ -142,7 +143,7 @@ function describeVotersWithoutPod({ answers, pods, statefulSets = [] }: Observat
 
 function describeProtectionGap({ guard, protectionGap, status }: Observation): readonly string[] {
   if (protectionGap === null) return [];
-  if (guard.access !== 'none') return [`Any of them can be deleted: ${protectionGap.message}`];
+  if (!isDataOnly(guard)) return [`Any of them can be deleted: ${protectionGap.message}`];
   // In audit mode, only the condition says that the data is not kept either.
   return status.conditions.flatMap(({ type, message }) => (type === 'Accepted' ? toSentence(message) : []));
 }
@@ -193,10 +194,9 @@ function renderVerdictCell({ verdict, name }: PodRow, observation: Observation):
   if (verdict === null) return html`<span class="lag">No pod is known that could be deleted.</span>`;
   const { decision, reason, message } = verdict;
   const mode = getMode(observation);
-  const drainNote =
-    observation.guard.access === 'metrics'
-      ? ' kubectl drain may evict it, because etcd transfers leadership when it stops.'
-      : ' For kubectl drain, etcd-guard moves leadership away first, if it can.';
+  const drainNote = usesMetrics(observation.guard)
+    ? ' kubectl drain may evict it, because etcd transfers leadership when it stops.'
+    : ' For kubectl drain, etcd-guard moves leadership away first, if it can.';
   const handsOffOnDrain =
     mode === 'enforce' &&
     reason === 'LeaderProtected' &&

@@ -1,3 +1,4 @@
+import { isDataOnly } from '../../decision/etcd-access.ts';
 import { capitalize } from '../../text/sentence.ts';
 import { describeSeveralClusters } from '../../decision/messages/several-clusters.ts';
 import { compareNames } from '../../text/compare-names.ts';
@@ -34,7 +35,7 @@ export function describeReason(
   { decision, reason, terminating, reserved }: PodVerdict,
   { guard, protectionGap }: Pick<Observation, 'guard' | 'protectionGap'>,
 ): string {
-  if (guard.access === 'none' && reason === 'Unverifiable')
+  if (isDataOnly(guard) && reason === 'Unverifiable')
     return 'etcd-guard has no connection to its etcd, so it would be deleted even if etcd needs it.';
   if (protectionGap !== null && reason === 'Unverifiable')
     return 'etcd-guard is not asked about it, so it would be deleted even if etcd needs it.';
@@ -97,7 +98,7 @@ function describeOutage(view: Observation['view'], rows: readonly PodRow[]): str
 }
 
 function describeCluster({ guard, failure, view, answers }: Observation, rows: readonly PodRow[]): string {
-  if (guard.access === 'none') return 'etcd-guard has no connection to its etcd.';
+  if (isDataOnly(guard)) return 'etcd-guard has no connection to its etcd.';
   if (failure !== null) return `Its etcd can't be asked: ${failure}.`;
   if (view === null) return 'Its etcd was not asked.';
   if (rows.length === 0) return 'No pod matches its selector.';

@@ -1,3 +1,4 @@
+import { isDataOnly } from '../../decision/etcd-access.ts';
 import { toRecord } from '../../text/json.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { Via } from '../options.ts';
@@ -88,7 +89,8 @@ export async function dryRunPod(request: DryRunRequest): Promise<DryRunResult | 
     readProtection(api, pod.namespace, discoverWebhookScope(api), podsToMatch),
   ]);
   if (result === null) return null;
-  const gap = result.guard?.access === 'none' ? await readDataOnlyGap(result.guard, api) : protectionGap;
+  const gap =
+    result.guard !== null && isDataOnly(result.guard) ? await readDataOnlyGap(result.guard, api) : protectionGap;
   const verdict = overrideIfUnprotected(result, pod.name, gap);
   if (await isInAuditMode(verdict, api)) request.printNote(AUDIT_MODE_NOTE);
   return verdict;
@@ -137,7 +139,7 @@ async function dryRunWithFallback(request: DryRunRequest, api: CommandApi): Prom
   });
   const directFailed = direct instanceof Error;
   // If the guard does not ask etcd, the webhook knows no more.
-  if (!directFailed && (isConclusive(direct) || direct.guard?.access === 'none')) return direct;
+  if (!directFailed && (isConclusive(direct) || (direct.guard !== null && isDataOnly(direct.guard)))) return direct;
   try {
     const result = await dryRunViaApiServer(api, request, directFailed ? undefined : direct.guard);
     printNote(describeFallback(direct, result));

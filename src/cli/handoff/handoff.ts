@@ -1,6 +1,6 @@
 import { buildClusterView } from '../../decision/cluster-view.ts';
+import { usesClient, withoutMetrics } from '../../decision/etcd-access.ts';
 import { describeInitInPod, describeLocalInit } from '../../decision/messages/guard-command.ts';
-import { getDataOnlyCause } from '../../kubernetes/guards/etcd-access.ts';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import { toGuardReference, type ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { ConfigOf } from '../options.ts';
@@ -116,9 +116,11 @@ function listEffectiveGuards(snapshots: readonly GuardSnapshot[], name: string |
  * Asks etcd and plans the move to a member that has just served a read. Rejects with a CommandError if there is none.
  */
 async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedCluster): Promise<Plan> {
-  const { cluster, object } = selectedCluster;
-  if (cluster.guard.access !== undefined) {
-    const describeInit = getDataOnlyCause(object) === 'NeedsPassword' ? describeInitInPod : describeLocalInit;
+  const { cluster } = selectedCluster;
+  if (!usesClient(cluster.guard)) {
+    const access = withoutMetrics(cluster.guard.access);
+    const describeInit =
+      access.kind === 'none' && access.cause === 'NeedsPassword' ? describeInitInPod : describeLocalInit;
     const message = `etcd-guard can't log in to etcd cluster ${toObjectKey(cluster.guard)}, so it can't move its leadership. To give it the credentials, ${describeInit(cluster.guard)}`;
     throw new CommandError([message], 3);
   }

@@ -1,3 +1,4 @@
+import { isDataOnly, isInForce } from '../../decision/etcd-access.ts';
 import { listProtectedClaims } from '../../kubernetes/guards/deletion-protection.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import type { DisplayedStatus } from '../../status/cluster-status.ts';
@@ -5,8 +6,9 @@ import type { GuardSnapshot } from '../../status/observation.ts';
 
 /** Returns a note if the guard allows the deletions that it can't check, because it has never seen a quorum. */
 export function describeNotInForce({ object, cluster }: GuardSnapshot, shown: DisplayedStatus): readonly string[] {
-  const { namespace, name, policy, neverSawQuorum, access } = cluster.guard;
-  if (policy.unknown !== 'AllowUntilSeen' || neverSawQuorum !== true || access === 'none') return [];
+  const { guard } = cluster;
+  const { namespace, name, policy } = guard;
+  if (policy.unknown !== 'AllowUntilSeen' || isInForce(guard) || isDataOnly(guard)) return [];
   // The stored condition comes first, because this machine may reach members that etcd-guard can't.
   const inForce = findInForce(parseGuardStatus(object)) ?? findInForce(shown);
   if (inForce?.status !== 'False') return [];

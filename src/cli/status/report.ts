@@ -1,3 +1,4 @@
+import { isDataOnly } from '../../decision/etcd-access.ts';
 import { describeSeveralClusters } from '../../decision/messages/several-clusters.ts';
 import { getMemberName, type ClusterView } from '../../decision/cluster-view.ts';
 import type { Guard, Reason } from '../../decision/situation.ts';
@@ -118,7 +119,7 @@ export function buildGuardReport(observation: Observation): GuardReport {
     leaderless: view?.leader.kind === 'leaderless',
     notes: [
       // Where no member is asked, nothing has failed. The note on the condition Accepted says so.
-      ...(observation.guard.access === 'none' ? [] : listObservationNotes(observation)),
+      ...(isDataOnly(observation.guard) ? [] : listObservationNotes(observation)),
       ...failedChecks,
       ...(showsLastKnownVoters ? describeLastKnownVoters(object, Date.now()) : []),
     ],
@@ -127,12 +128,12 @@ export function buildGuardReport(observation: Observation): GuardReport {
 }
 
 function isConclusive({ guard, view, pods }: Observation): boolean {
-  return (view?.memberListState === 'agreed' || guard.access === 'none') && haveVerdicts(pods, guard);
+  return (view?.memberListState === 'agreed' || isDataOnly(guard)) && haveVerdicts(pods, guard);
 }
 
 /** True if each pod has a verdict. Where only the data is kept, an allow without a check is all that is expected. */
-export function haveVerdicts(pods: readonly PodReport[], { access }: Guard): boolean {
-  return pods.every((pod) => hasVerdict(pod) || (access === 'none' && pod.decision === 'allow'));
+export function haveVerdicts(pods: readonly PodReport[], guard: Guard): boolean {
+  return pods.every((pod) => hasVerdict(pod) || (isDataOnly(guard) && pod.decision === 'allow'));
 }
 
 /** Keeps only the fields that are printed in `pods`. */

@@ -1,6 +1,7 @@
 // The parts of denials that differ if etcd-guard asks etcd by its metrics.
 
 import type { Advice, DenialParts } from '../../text/denial.ts';
+import { usesMetrics } from '../etcd-access.ts';
 import { UNNAMED_LEADER } from '../member-id.ts';
 import { areMetricsSilent } from '../metrics-silence.ts';
 import { hasTooFewVoters, type MessageContext } from '../rule-context.ts';
@@ -16,7 +17,7 @@ export const CREDENTIALS_LINK = 'docs/protect/auto-protect.md#with-and-without-c
 export function withSilenceAdvice<Denial extends DenialParts>(denial: Denial, context: MessageContext): Denial {
   const { guard, situation } = context;
   const { answers, pods, obstacle } = situation;
-  if (guard?.access !== 'metrics' || answers === null || obstacle !== null) return denial;
+  if (guard === null || !usesMetrics(guard) || answers === null || obstacle !== null) return denial;
   if (!areMetricsSilent(answers, pods)) return denial;
   // If any member answers, it is connected to a silent one. So that one works, and needs no repair.
   const areMembersWorking = [...answers.values()].some(({ kind }) => kind === 'status');

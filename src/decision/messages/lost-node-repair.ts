@@ -2,6 +2,7 @@ import type { Advice } from '../../text/denial.ts';
 import { formatNames } from '../../text/names.ts';
 import type { Cause } from '../cause.ts';
 import { getQuorumSize, type ClusterView } from '../cluster-view.ts';
+import { isInForce } from '../etcd-access.ts';
 import { findNewerData } from '../last-copy.ts';
 import { findCause, type Evidence, type PodFacts, type TargetFacts } from '../situation.ts';
 import { formatRepairLink, RESTORE_ADVICE } from './repair-page.ts';
@@ -110,7 +111,7 @@ export function listPodsThatMayHaveLostNodes(evidence: NodeEvidence, view: Clust
 /** True if no member answers, and the fault is more likely in the network or in the EtcdGuard. */
 function isCutOff({ guards: [guard], pods, answers, target }: NodeEvidence): boolean {
   if (target?.onLostNode === true || pods.some(({ name }) => answers?.get(name)?.kind !== 'silent')) return false;
-  return guard?.neverSawQuorum === true || pods.every(({ ready }) => ready === true);
+  return (guard !== undefined && !isInForce(guard)) || pods.every(({ ready }) => ready === true);
 }
 
 function mayRunVoter({ name }: PodFacts, view: ClusterView): boolean {

@@ -3,6 +3,7 @@
 import type { Advice } from '../../text/denial.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import { isTimeout } from '../cause.ts';
+import { isInForce } from '../etcd-access.ts';
 import { findCause, type Evidence, type Guard, type PodFacts } from '../situation.ts';
 
 export const NETWORK_POLICY_LINK = 'docs/protect/auto-protect.md#a-networkpolicy-blocks-etcd-guard';
@@ -17,7 +18,7 @@ export function listBlockedPods({ guards: [guard], pods, answers }: Round): read
   return pods.filter(({ name, ready }) => {
     const cause = findCause(answers?.get(name));
     // Some network plugins reject a connection instead of dropping it. So does a port that has always been wrong.
-    const isRejected = cause?.kind === 'ConnectionRefused' && guard.neverSawQuorum !== true;
+    const isRejected = cause?.kind === 'ConnectionRefused' && isInForce(guard);
     return ready === true && (isTimeout(cause) || isRejected);
   });
 }

@@ -1,5 +1,6 @@
 import type { Advice } from '../../text/denial.ts';
 import { isTimeout } from '../cause.ts';
+import { isInForce } from '../etcd-access.ts';
 import { findCause, type Evidence } from '../situation.ts';
 import { buildSuspendWithWarning } from './guard-command.ts';
 import { findMissingPodsAdvice } from './missing-pods.ts';
@@ -36,7 +37,7 @@ export function findOutOfReachAdvice(evidence: Evidence): Advice | undefined {
   if (guard === undefined || evidence.obstacle !== null || evidence.proof !== null) return undefined;
   const causes = evidence.pods.map(({ name }) => findCause(evidence.answers?.get(name)));
   const isCutOff = causes.every(Boolean) && causes.some(isTimeout);
-  if (!isCutOff || guard.neverSawQuorum || guard.podsFrom === 'addresses')
+  if (!isCutOff || !isInForce(guard) || guard.podsFrom === 'addresses')
     return [...listProxyAdvice(evidence), ...listElsewhereAdvice(evidence)][0];
   const text = `etcd has answered before, so if its pods run, check the network first, such as a new NetworkPolicy (${NETWORK_POLICY_LINK})`;
   return findMissingPodsAdvice(evidence) ?? [text, `kubectl get pods,networkpolicies -n ${guard.namespace}`];

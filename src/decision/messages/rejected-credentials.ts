@@ -1,5 +1,6 @@
 import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { Advice } from '../../text/denial.ts';
+import { isInForce } from '../etcd-access.ts';
 import type { MessageContext } from '../rule-context.ts';
 import { type Answer, findCause, type Guard } from '../situation.ts';
 import { formatGuardName } from './format.ts';
@@ -61,7 +62,7 @@ export function describeChangedCredentials(context: MessageContext): Change | nu
   const { guard, situation } = context;
   // EtcdGuards from files (`podsFrom` is 'addresses') don't record whether they have seen a quorum, and can't be
   // suspended with kubectl.
-  if (guard === null || guard.neverSawQuorum === true || guard.podsFrom === 'addresses') return null;
+  if (guard === null || !isInForce(guard) || guard.podsFrom === 'addresses') return null;
   const secretsAdvice = findSecretsAdvice(guard, situation);
   if (secretsAdvice !== null)
     return { why: 'Its TLS settings or its credentials have changed.', next: [[secretsAdvice]] };

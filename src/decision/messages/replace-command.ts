@@ -1,5 +1,6 @@
 import type { Advice } from '../../text/denial.ts';
 import { MIN_FAULT_TOLERANT_SIZE, type ClusterView } from '../cluster-view.ts';
+import { usesClient } from '../etcd-access.ts';
 import type { Guard, PodFacts } from '../situation.ts';
 import { formatGuardCommand } from './guard-command.ts';
 import { formatRepairLink, formatReplacementLink } from './repair-page.ts';
@@ -51,7 +52,7 @@ export function findReplaceCommand(
 
 /** The command needs pods of its own for the members, and a login to etcd. */
 function supportsReplace({ podsFrom, membersRunOnNodes, access }: Guard): boolean {
-  return podsFrom !== 'addresses' && membersRunOnNodes !== true && access === undefined;
+  return podsFrom !== 'addresses' && membersRunOnNodes !== true && usesClient({ access });
 }
 
 /**

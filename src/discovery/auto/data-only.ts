@@ -1,4 +1,4 @@
-import type { DataOnlyCause } from '../../kubernetes/guards/etcd-access.ts';
+import type { DataOnlyCause } from '../../decision/etcd-access.ts';
 import type { ReconcileResult } from './findings.ts';
 import { areMostPodsReady, hasCertainClaims, servesMetrics, type FoundEtcd } from './found-etcd.ts';
 

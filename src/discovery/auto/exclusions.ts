@@ -1,3 +1,4 @@
+import { isDataOnly } from '../../decision/etcd-access.ts';
 import type { AnyObject } from '../../objects/metadata.ts';
 import type { Pod } from '../../objects/pod.ts';
 import { PROTECT_LABEL } from '../../objects/protect-label.ts';
@@ -45,7 +46,7 @@ export function isOptedOut({ metadata }: AnyObject): boolean {
 export function isLabelMissing({ name, namespace, autoGuards, userGuards }: NamespaceState): boolean {
   const hasLabel = namespace.metadata.labels?.[PROTECT_LABEL] !== undefined;
   if (hasLabel || SYSTEM_NAMESPACES.has(name)) return false;
-  return [...autoGuards, ...userGuards].some(({ object, access }) => !isTerminating(object) && access !== 'none');
+  return [...autoGuards, ...userGuards].some((guard) => !isTerminating(guard.object) && !isDataOnly(guard));
 }
 
 /** Returns `LabelRemoved` if the namespace's label is missing, or has a value that no webhook selects. */

@@ -3,7 +3,7 @@ import { formatNames } from '../../decision/messages/format.ts';
 import { describeInitInPod, describeLocalInit, formatInitCommand } from '../../decision/messages/guard-command.ts';
 import { MESH_LINK } from '../../decision/messages/proxy.ts';
 import { formatCredentialsAdvice } from '../../decision/messages/rejected-credentials.ts';
-import type { EtcdAccess } from '../../decision/situation.ts';
+import type { EtcdAccess } from '../../decision/etcd-access.ts';
 import { describeChartUpgrade } from '../../text/chart-value.ts';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
@@ -86,7 +86,7 @@ export interface Finding extends ReconcileResult {
   /** The number of the etcd's pods. */
   readonly podCount: number;
   /** How the etcd's guard asks etcd. Absent if it has no guard, or one that uses the etcd client. */
-  readonly access?: EtcdAccess;
+  readonly access?: EtcdAccess['kind'];
   /** True if the etcd's guard does not protect its pods yet, but its deletion protection keeps PVCs. */
   readonly keepsOnlyData?: boolean;
 }

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
+import { usesMetrics, type EtcdAccess } from '../../decision/etcd-access.ts';
 import { isNamedAfter } from '../../decision/ordinals.ts';
 import type { KubernetesObject } from '../../kubernetes/api/api.ts';
 import { configMapsIn } from '../../kubernetes/api/resources.ts';
 import { hasCredentials } from '../../kubernetes/guards/auto-made.ts';
-import type { GuardAccess } from '../../kubernetes/guards/etcd-access.ts';
 import type { EtcdGuard } from '../../kubernetes/guards/guard-resource.ts';
 import type { LabelSelector } from '../../kubernetes/guards/label-selector.ts';
 import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
@@ -29,9 +29,10 @@ interface DiscoveredChanges extends DiscoveredFields, Pick<ReconcileResult, 'nee
 }
 
 /** An EtcdGuard that passed validation, both as stored and as parsed. */
-export interface ValidGuard extends GuardAccess {
+export interface ValidGuard {
   readonly object: KubernetesObject;
   readonly guard: EtcdGuard;
+  readonly access: EtcdAccess;
 }
 
 /**
@@ -44,10 +45,10 @@ export async function discoverChanges(
   sources: DiscoverySources,
   quorumPolicy: QuorumPolicy,
 ): Promise<DiscoveredChanges> {
-  const { guard, access } = stored;
+  const { guard } = stored;
   const changes = chooseQuorumAndSelector(etcd, guard, quorumPolicy);
   if (changes === null) return {};
-  const isClientFailing = reportsNoLeader(guard) || access === 'metrics';
+  const isClientFailing = reportsNoLeader(guard) || usesMetrics(stored);
   // If the selector misses members, that may be why the status names no leader.
   const mayNeedNewConnection = isClientFailing && selectsAllMembers(guard.spec.selector, etcd);
   return mayNeedNewConnection ? { ...changes, ...(await findNewConnection(etcd, stored, sources)) } : changes;

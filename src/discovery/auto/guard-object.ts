@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
+import { type DataOnlyCause } from '../../decision/etcd-access.ts';
 import type { KubernetesObject } from '../../kubernetes/api/api.ts';
 import { AUTO_MADE_LABELS, DISCOVERED_ANNOTATION } from '../../kubernetes/guards/auto-made.ts';
 import { hasDeletionProtection } from '../../kubernetes/guards/deletion-protection.ts';
-import { getDataOnlyCause, type DataOnlyCause } from '../../kubernetes/guards/etcd-access.ts';
+import { getDataOnlyCause } from '../../kubernetes/guards/etcd-access.ts';
 import { guardSpec } from '../../kubernetes/guards/guard-resource-schema.ts';
 import type { LabelSelector } from '../../kubernetes/guards/label-selector.ts';
 import { asRecord, parseJson, type Json } from '../../text/json.ts';

@@ -1,3 +1,4 @@
+import { type EtcdAccess } from '../../decision/etcd-access.ts';
 import {
   onApiError,
   type ApiError,
@@ -7,7 +8,7 @@ import {
 } from '../../kubernetes/api/api.ts';
 import { NAMESPACES, podsIn, servicesIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
 import { isAutoMade } from '../../kubernetes/guards/auto-made.ts';
-import { getAccessOfParsedGuard, type GuardAccess } from '../../kubernetes/guards/etcd-access.ts';
+import { getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
 import { parseGuard, guardsIn, type ParsedGuard } from '../../kubernetes/guards/guard-resource.ts';
 import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { stripUnlessEtcd } from '../../kubernetes/members/member.ts';
@@ -26,7 +27,7 @@ export const REQUEST_TIMEOUT_MS = 10_000;
 const LIST_TIMEOUT_MS = 60_000;
 
 /** An EtcdGuard as the API server stores it (`object`), together with the result of parsing it. */
-export type StoredGuard = ParsedGuard & GuardAccess & { readonly object: KubernetesObject };
+export type StoredGuard = ParsedGuard & { readonly object: KubernetesObject; readonly access: EtcdAccess };
 
 /** The objects of one namespace that a reconcile works with. */
 export interface NamespaceState {
@@ -61,7 +62,7 @@ export async function readNamespaceState(api: ApiReader, name: string): Promise<
     guardObjects.map(async (stored) => {
       const object = isAutoMade(stored.metadata) ? await dropDeletedClaims(stored, api, REQUEST_TIMEOUT_MS) : stored;
       const parsed = parseGuard(object);
-      return { object, ...parsed, ...getAccessOfParsedGuard(object, parsed.guard) };
+      return { object, ...parsed, access: getEtcdAccess(object, parsed.guard) };
     }),
   );
   const autoGuards = guards.filter(({ object }) => isAutoMade(object.metadata));

@@ -1,3 +1,4 @@
+import { isDataOnly, isInForce, usesClient, usesMetrics, withoutMetrics } from '../../decision/etcd-access.ts';
 import { ApiError, isTransient, orApiError } from '../../kubernetes/api/api.ts';
 import { formatNames } from '../../text/names.ts';
 import { hasCredentials } from '../../kubernetes/guards/auto-made.ts';
@@ -105,9 +106,9 @@ async function restoreLabel(state: NamespaceState, context: ReconcileContext): P
 }
 
 /** Such a guard needed no label until a moment ago, so nobody has removed the label. */
-function hasJustBegunWithMetrics({ guard, accessWithoutMetrics }: StoredGuard): boolean {
+function hasJustBegunWithMetrics({ guard, access }: StoredGuard): boolean {
   const condition = findMetricsCondition(guard?.status ?? {});
-  return accessWithoutMetrics === 'none' && isRecent(condition?.lastTransitionTime);
+  return withoutMetrics(access).kind === 'none' && isRecent(condition?.lastTransitionTime);
 }
 
 const RECENT_MS = 30_000;
@@ -208,13 +209,13 @@ class Reconciliation {
     const { object, access } = stored;
     const keepsData = !this.#context.isAuditing && listProtectedClaims(object).length > 0;
     const keepsOnlyData = keepsData && !isInForce(stored);
-    return { ...(access !== 'client' && { access }), ...(keepsOnlyData && { keepsOnlyData }) };
+    return { ...(!usesClient(stored) && { access: access.kind }), ...(keepsOnlyData && { keepsOnlyData }) };
   }
 
   /** Returns the state of an etcd whose namespace has too many pods or Secrets to read. Its guard is not changed. */
   async #getStateInLargeNamespace(etcd: FoundEtcd, error: ApiError): Promise<ReconcileResult | null> {
     const autoGuard = this.#findAutoGuard(etcd);
-    if (autoGuard === undefined || autoGuard.access === 'none') {
+    if (autoGuard === undefined || isDataOnly(autoGuard)) {
       const pods = getPodsOrTemplate(etcd);
       const needsGuard = await this.#needsGuard({ pods, replicas: etcd.replicas });
       return needsGuard ? { reason: 'NamespaceTooLarge', why: error.message, error } : null;
@@ -314,7 +315,7 @@ class Reconciliation {
       return error instanceof ApiError ? toCreateFailure(error) : { reason: 'Pending' };
     }
     const dataOnlyCause = findDataOnlyCause(etcd, connection) ?? undefined;
-    if (stored.access === 'metrics') {
+    if (usesMetrics(stored)) {
       const state = findNamespaceLabelProblem(this.#state) ?? getGuardState(etcd.replicas === 0, stored, takeover);
       return this.#patchGuard(
         etcd,
@@ -345,8 +346,8 @@ class Reconciliation {
     this.#context.backoff.recordPresent(etcd.object.metadata.uid);
     // `guard` is undefined if a user's edit has made the EtcdGuard's spec invalid. Its status already reports that.
     if (stored.guard === undefined) return null;
-    const { guard, access, accessWithoutMetrics } = stored;
-    if (accessWithoutMetrics === 'none') return this.#updateGuardWithoutClient(etcd, stored, takeover);
+    const { guard, access } = stored;
+    if (withoutMetrics(access).kind === 'none') return this.#updateGuardWithoutClient(etcd, stored, takeover);
     const namespaceLabelProblem = findNamespaceLabelProblem(this.#state);
     const state = namespaceLabelProblem ?? getGuardState(etcd.replicas === 0, stored, takeover);
     const { quorumPolicy } = this.#context;
@@ -357,7 +358,7 @@ class Reconciliation {
       ...changes
     } = namespaceLabelProblem === null ? await discoverChanges(etcd, stored, this.#sources, quorumPolicy) : {};
     // etcd may ask for a user although its pods show no password.
-    const isLockedOut = needsSecrets || (access === 'metrics' && !hasCredentials(guard));
+    const isLockedOut = needsSecrets || (usesMetrics(stored) && !hasCredentials(guard));
     const result: ReconcileResult =
       isLockedOut && guard.hasSeenQuorum
         ? { reason: 'NeedsSecrets', hasUnknownPassword: needsSecrets === undefined, needsOnlyPassword }
@@ -406,11 +407,6 @@ function getGuardState(isScaledToZero: boolean, stored: ValidGuard, takeover: Ta
   if (!isInForce(stored)) return { reason: hasNoLeader ? 'NotReached' : 'Pending' };
   if (takeover.kind === 'blocked') return { reason: 'NotReplaced', why: takeover.problem, hasNoLeader };
   return { reason: 'AutoProtected', hasNoLeader };
-}
-
-/** True if the guard checks the deletions of its pods. */
-function isInForce({ guard, access }: ValidGuard): boolean {
-  return guard.hasSeenQuorum || access === 'metrics';
 }
 
 /** Returns the state of an etcd whose guard could not be created. Throws on a conflict with another writer. */

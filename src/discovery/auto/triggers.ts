@@ -59,7 +59,7 @@ export function watchTriggers(
         expectedVoters,
         leader === undefined,
         quorumSeenTime,
-        getEtcdAccess(guard),
+        getEtcdAccess(guard).kind,
         counts,
         listRecordedClaims(guard),
       ];

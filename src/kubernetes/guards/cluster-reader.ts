@@ -1,7 +1,8 @@
+import { isInForce, usesMetrics, withoutMetrics, type EtcdAccess } from '../../decision/etcd-access.ts';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { GuardSourceError } from '../../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
-import { NO_CLUSTER_ID, type EtcdAccess, type Guard, type PodFacts, type Policy } from '../../decision/situation.ts';
+import { NO_CLUSTER_ID, type Guard, type PodFacts, type Policy } from '../../decision/situation.ts';
 import type { AskByMetrics, ConnectionSettings, EtcdCluster } from '../../etcd/types.ts';
 import { findManagingTool } from '../../objects/managing-tool.ts';
 import { matchesLabels, formatSelector, toRequirements } from './label-selector.ts';
@@ -18,7 +19,7 @@ import {
   API_TIMEOUT_MS,
 } from '../api/api.ts';
 import { hasCredentials, hideHostNetworkIps, isAutoMade } from './auto-made.ts';
-import { getAccessWithoutMetrics, getEtcdAccess, NO_ACCESS_MESSAGE } from './etcd-access.ts';
+import { getEtcdAccess, NO_ACCESS_MESSAGE } from './etcd-access.ts';
 import { getMetricsHints, getRemainingSilenceMs } from './metrics-hints.ts';
 import { findMetricsAddress } from '../members/metrics-listener.ts';
 import { ClaimCache } from '../members/claims.ts';
@@ -77,7 +78,7 @@ export interface ClusterSnapshot extends LedgerSnapshot {
   readonly access: EtcdAccess;
   /** The highest recent number of pods. Only the replica that writes the status knows it. */
   readonly recentPodCount?: number;
-  /** The etcd client, even if `access` is `metrics`. */
+  /** The etcd client, even if the guard uses the metrics. */
   readonly connection: Awaited<ReturnType<Connections['connectTo']>>;
   /**
    * The `PodFacts.dataAtRisk` values by pod name: data on a persistent volume that would still be lost with its pod.
@@ -152,13 +153,14 @@ export class ClusterReader {
     target: LivePod | null = null,
     names: ReadonlySet<string> | null = null,
   ): Promise<ClusterSnapshot | ApiError> {
-    const { namespace, spec } = loadedGuard.guard;
+    const { object, guard } = loadedGuard;
+    const { namespace, spec } = guard;
     const claims = new ClaimCache(this.api, namespace, spec.selector);
     const [fetchedPods, connection] = await Promise.all([
-      orApiError(this.#readPods(loadedGuard.guard, names, remainingMs())),
-      getAccessWithoutMetrics(loadedGuard.object) === 'none'
+      orApiError(this.#readPods(guard, names, remainingMs())),
+      withoutMetrics(getEtcdAccess(object, guard)).kind === 'none'
         ? { failure: NO_ACCESS_MESSAGE, isTransient: false }
-        : this.#connections.connectTo(loadedGuard.guard, remainingMs()),
+        : this.#connections.connectTo(guard, remainingMs()),
       target !== null && claims.prefetchSiblings(target, getMemberPort(spec, target), names, remainingMs()),
     ]);
     if (fetchedPods instanceof ApiError) return fetchedPods;
@@ -176,7 +178,7 @@ export class ClusterReader {
       livePods,
       dataAtRiskByPod,
       api: claims,
-      access: getEtcdAccess(loadedGuard.object, livePods),
+      access: getEtcdAccess(object, guard, livePods),
       connection,
       mayLackPods: names !== null,
     };
@@ -186,12 +188,11 @@ export class ClusterReader {
   buildCluster(snapshot: ClusterSnapshot, target: ReservationTarget = NO_TARGET): GuardedCluster {
     const { guard, livePods, readAtMs } = snapshot;
     // The rules for claims need etcd's cluster id and its exact member list, so they never use the metrics.
-    const access = target.claim === undefined ? snapshot.access : getAccessWithoutMetrics(snapshot.object);
+    const access = target.claim === undefined ? snapshot.access : withoutMetrics(snapshot.access);
     const decisionGuard = this.#buildGuard(snapshot, access);
-    const connection: ClusterSnapshot['connection'] =
-      access === 'metrics'
-        ? { etcd: this.#context.askByMetrics?.(getMetricsHints(snapshot)) ?? NO_CONNECTION }
-        : snapshot.connection;
+    const connection: ClusterSnapshot['connection'] = usesMetrics(decisionGuard)
+      ? { etcd: this.#context.askByMetrics?.(getMetricsHints(snapshot)) ?? NO_CONNECTION }
+      : snapshot.connection;
     const podsWithUsableIps = withoutReusedIps(
       hideHostNetworkIps(snapshot.object, livePods),
       decisionGuard.membersRunOnNodes,
@@ -205,7 +206,7 @@ export class ClusterReader {
         ...(isExpectedBack(pod, readAtMs) && { isExpectedBack: true as const }),
         ...(dataRecord !== null && { dataRecord }),
       };
-      return access === 'metrics' ? toFactsForMetrics(facts, pod) : facts;
+      return usesMetrics(decisionGuard) ? toFactsForMetrics(facts, pod) : facts;
     });
     return {
       guard: decisionGuard,
@@ -236,7 +237,7 @@ export class ClusterReader {
       reservations: toReservations(getActiveEntries(guard.ledger, snapshot.pods, readAtMs), target.uid, readAtMs),
       reserve: (entry) => (target === NO_TARGET ? rejectWrite() : this.#ledger.reserve(snapshot, target, entry)),
       confirmReservation: () => this.#ledger.confirm(snapshot, target.uid),
-      ...(decisionGuard.neverSawQuorum && { recordQuorum: () => this.#ledger.recordQuorum(snapshot) }),
+      ...(!isInForce(decisionGuard) && { recordQuorum: () => this.#ledger.recordQuorum(snapshot) }),
       reportRound: (_answers, view) => {
         this.#context.onView(decisionGuard, view);
         // In Kubernetes, a reservation ends when it expires or its pod is deleted, never because of etcd's answers.
@@ -247,15 +248,14 @@ export class ClusterReader {
 
   /** Returns the guard as it would be if it asked etcd in another way. */
   withAccess(resolved: ResolvedGuard, changes: Pick<ClusterSnapshot, 'access' | 'recentPodCount'>): ResolvedGuard {
-    if (resolved.snapshot === null || (changes.access !== 'metrics' && changes.access === resolved.snapshot.access))
-      return resolved;
+    if (resolved.snapshot === null || changes.access === resolved.snapshot.access) return resolved;
     const snapshot = { ...resolved.snapshot, ...changes };
     return { ...resolved, snapshot, cluster: this.buildCluster(snapshot) };
   }
 
   #buildGuard({ object, guard, readAtMs }: ClusterSnapshot, access: EtcdAccess): Guard {
     const lacksSecrets = isAutoMade(object.metadata) && !hasCredentials(guard) && !this.#context.readsAllSecrets;
-    const allowsAfterSilence = access === 'metrics' && guard.spec.policy.unknown === 'AllowUntilSeen';
+    const allowsAfterSilence = usesMetrics({ access }) && guard.spec.policy.unknown === 'AllowUntilSeen';
     const remainingSilenceMs = allowsAfterSilence ? getRemainingSilenceMs(guard, readAtMs) : null;
     return {
       ...toDecisionGuard(guard, access),
@@ -324,9 +324,10 @@ export function toParsedGuardObject(object: KubernetesObject, { guard, problem }
  */
 export function buildEmptyCluster({ object, guard, problem }: ParsedGuardObject): GuardedCluster {
   const { namespace = '', name, uid } = object.metadata;
+  const access = getEtcdAccess(object, guard);
   return {
     uid,
-    guard: guard === null ? { namespace, name, policy: DEFAULT_POLICY } : toDecisionGuard(guard, getEtcdAccess(object)),
+    guard: guard === null ? { namespace, name, policy: DEFAULT_POLICY, access } : toDecisionGuard(guard, access),
     ...(guard === null && { failure: problem }),
     pods: [],
     endpoints: [],
@@ -353,15 +354,14 @@ function rejectWrite(): Promise<never> {
 }
 
 /** Converts an EtcdGuard to the form that the decision rules work with. */
-function toDecisionGuard({ namespace, name, spec, status, hasSeenQuorum }: EtcdGuard, access: EtcdAccess): Guard {
+function toDecisionGuard({ namespace, name, spec, status }: EtcdGuard, access: EtcdAccess): Guard {
   const { voters, runOn, tls, auth } = spec.members;
   return {
     namespace,
     name,
     policy: spec.policy,
-    ...(access !== 'client' && { access }),
+    access,
     ...(spec.suspend === true && { suspended: true }),
-    ...(!hasSeenQuorum && access !== 'metrics' && { neverSawQuorum: true }),
     ...(voters !== undefined && { voters }),
     ...((status.expectedVoters ?? status.voters) === 1 && { hadOneVoter: true }),
     ...(runOn === 'Nodes' && { membersRunOnNodes: true }),

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { EtcdAccess } from '../../decision/situation.ts';
+import { DATA_ONLY_CAUSES, type DataOnlyCause, type EtcdAccess } from '../../decision/etcd-access.ts';
 import { hasController } from '../../pods/pod.ts';
 import { parseJson, toRecord } from '../../text/json.ts';
 import type { ObjectMeta } from '../api/api.ts';
@@ -22,40 +22,27 @@ interface GuardObject {
   readonly status?: unknown;
 }
 
-/** Why auto-protect has given a guard no connection. Only messages depend on it. A mark may lack the cause. */
-const dataOnlyCause = z
-  .enum(['NeedsSecrets', 'NeedsPassword', 'UnknownPassword', 'UnknownConnection', 'SeveralClusters', 'NotReady'])
-  .catch('NeedsSecrets');
+/** A mark may lack the cause. */
+const dataOnlyCause = z.enum(DATA_ONLY_CAUSES).catch('NeedsSecrets');
 
-export type DataOnlyCause = z.output<typeof dataOnlyCause>;
-
-/** Returns how the guard asks etcd. A pod that has lost its metrics listener has an effect only if `pods` are given. */
-export function getEtcdAccess(object: GuardObject, pods: readonly LivePod[] = []): EtcdAccess {
-  return hasChosenMetrics(object) && haveMetricsListeners(object, pods) ? 'metrics' : getAccessWithoutMetrics(object);
+/**
+ * Returns how a guard asks etcd. `guard` is the parsed object, or null if that is invalid. A pod that has lost its metrics listener
+ * has an effect only if `pods` are given.
+ */
+export function getEtcdAccess(
+  object: GuardObject,
+  guard: EtcdGuard | null = parseGuard(object).guard ?? null,
+  pods: readonly LivePod[] = [],
+): EtcdAccess {
+  if (guard === null) return { kind: 'client' };
+  const fallback: EtcdAccess = isMarkedDataOnly(object, guard)
+    ? { kind: 'none', cause: getDataOnlyCause(object) }
+    : { kind: 'client', ...(!guard.hasSeenQuorum && { neverSawQuorum: true }) };
+  const hasChosenMetrics = findMetricsCondition(guard.status) !== undefined;
+  return hasChosenMetrics && haveMetricsListeners(object, pods) ? { kind: 'metrics', fallback } : fallback;
 }
 
-function hasChosenMetrics(object: GuardObject): boolean {
-  const { conditions } = toRecord(object.status);
-  return Array.isArray(conditions) && conditions.some((one) => toRecord(one)['type'] === METRICS_CONDITION);
-}
-
-/** Returns how the guard asks etcd where metrics can't be used: before they answer, and for PVCs and repairs. */
-export function getAccessWithoutMetrics(object: GuardObject): Exclude<EtcdAccess, 'metrics'> {
-  return hasDataOnlyMark(object) && isMarkInEffect(parseGuard(object).guard) ? 'none' : 'client';
-}
-
-/** The results of `getEtcdAccess` and `getAccessWithoutMetrics`. */
-export interface GuardAccess {
-  readonly access: EtcdAccess;
-  readonly accessWithoutMetrics: Exclude<EtcdAccess, 'metrics'>;
-}
-
-/** Returns how a guard that is already parsed asks etcd. `guard` is undefined if the object is invalid. */
-export function getAccessOfParsedGuard(object: GuardObject, guard: EtcdGuard | undefined): GuardAccess {
-  const accessWithoutMetrics = hasDataOnlyMark(object) && isMarkInEffect(guard) ? 'none' : 'client';
-  return { access: hasChosenMetrics(object) ? 'metrics' : accessWithoutMetrics, accessWithoutMetrics };
-}
-
+/** Returns the cause that auto-protect has stored with its mark. */
 export function getDataOnlyCause(object: GuardObject): DataOnlyCause {
   return dataOnlyCause.parse(parseDiscovered(object)['dataOnlyCause']);
 }
@@ -76,21 +63,16 @@ export function haveMetricsListeners(object: GuardObject, pods: readonly LivePod
   return read.every((pod) => findMetricsPort(pod) !== null || !(hasController(pod) || hasRunMember(pod)));
 }
 
-/** True if auto-protect created the guard although it has found no connection that a guard could use. */
-function hasDataOnlyMark(object: GuardObject): boolean {
-  return parseDiscovered(object)['dataOnly'] === true && isAutoMade(object.metadata);
+/**
+ * True if auto-protect created the guard although it has found no connection that a guard could use. Its mark is void
+ * once the guard has connection settings. It is also void once a quorum was seen, because a guard that enforces without
+ * connecting would deny every deletion.
+ */
+function isMarkedDataOnly(object: GuardObject, { hasSeenQuorum, spec: { members } }: EtcdGuard): boolean {
+  if (hasSeenQuorum || members.tls !== undefined || members.auth !== undefined) return false;
+  return isAutoMade(object.metadata) && parseDiscovered(object)['dataOnly'] === true;
 }
 
 function parseDiscovered({ metadata }: GuardObject) {
   return toRecord(parseJson(metadata.annotations?.[DISCOVERED_ANNOTATION] ?? ''));
-}
-
-/**
- * The mark is void once the guard has connection settings. It is also void once a quorum was seen, because a guard
- * that enforces without connecting would deny every deletion.
- */
-function isMarkInEffect(guard: EtcdGuard | undefined): boolean {
-  if (guard === undefined || guard.hasSeenQuorum) return false;
-  const { tls, auth } = guard.spec.members;
-  return tls === undefined && auth === undefined;
 }

@@ -1,3 +1,4 @@
+import { isInForce } from '../../decision/etcd-access.ts';
 import type { ObjectMeta } from '../api/api.ts';
 import { isAutoMade } from './auto-made.ts';
 import { getEtcdAccess } from './etcd-access.ts';
@@ -17,9 +18,7 @@ export function keepGuardsWithPrecedence<T extends HasGuardObject>(guards: reado
   const autoMade = guards.filter(({ object }) => isAutoMade(object.metadata));
   if (autoMade.length === 0 || autoMade.length === guards.length) return guards;
   const userGuards = preferUserGuards(guards);
-  return autoMade.some(hasSeenQuorumOrIsSuspended) && !userGuards.some(hasSeenQuorumOrIsSuspended)
-    ? autoMade
-    : userGuards;
+  return autoMade.some(isInForceOrSuspended) && !userGuards.some(isInForceOrSuspended) ? autoMade : userGuards;
 }
 
 /** Returns the user guards if there are any, otherwise the auto-made ones. */
@@ -36,13 +35,9 @@ export function mayBeSuperseded({ object, guard }: HasGuardObject & { readonly g
   return isAutoMade(object.metadata) || guard?.hasSeenQuorum !== true;
 }
 
-/**
- * True if the guard has seen a quorum, with the etcd client or by the metrics that it uses now, or if a user has
- * suspended it. Each shows that it is not merely misconfigured.
- */
-export function hasSeenQuorumOrIsSuspended({ object }: HasGuardObject): boolean {
+/** True if the guard is in force, or if a user has suspended it. Each shows that it is not merely misconfigured. */
+export function isInForceOrSuspended({ object }: HasGuardObject): boolean {
   const { guard } = parseGuard(object);
-  return (
-    guard !== undefined && (guard.hasSeenQuorum || guard.spec.suspend === true || getEtcdAccess(object) === 'metrics')
-  );
+  if (guard === undefined) return false;
+  return guard.spec.suspend === true || isInForce({ access: getEtcdAccess(object, guard) });
 }

@@ -1,6 +1,7 @@
 /* Reads Kubernetes and asks etcd. Nothing here changes either. */
 import { buildClusterView } from '../../decision/cluster-view.ts';
-import { getAccessWithoutMetrics } from '../../kubernetes/guards/etcd-access.ts';
+import { withoutMetrics } from '../../decision/etcd-access.ts';
+import { getEtcdAccess } from '../../kubernetes/guards/etcd-access.ts';
 import { formatSelector } from '../../kubernetes/guards/label-selector.ts';
 import { getActiveEntries, toReservations } from '../../kubernetes/guards/resource-ledger.ts';
 import { findSelectingGuards } from '../../kubernetes/guards/selecting-guards.ts';
@@ -41,7 +42,7 @@ export class Observer {
     const nowMs = this.#ports.now();
     // The pods' facts have no `dataAtRisk`, so a voter whose PVC is Terminating counts as healthy.
     const cluster = {
-      guard: { namespace, name, policy: spec.policy },
+      guard: { namespace, name, policy: spec.policy, access: { kind: 'client' } as const },
       pods: pods.map((pod) => getPodFacts(pod, spec)),
       reservations: toReservations(getActiveEntries(ledger, pods, nowMs), '', nowMs),
     };
@@ -76,7 +77,7 @@ export class Observer {
     const [{ object, guard, problem } = refuse({ kind: 'no-guard' }), second] = guards;
     if (second !== undefined) refuse({ kind: 'bad-guard', detail: `more than one EtcdGuard selects ${this.#podName}` });
     if (guard === null) refuse({ kind: 'bad-guard', detail: problem });
-    if (getAccessWithoutMetrics(object) === 'none') refuse({ kind: 'data-only' });
+    if (withoutMetrics(getEtcdAccess(object, guard)).kind === 'none') refuse({ kind: 'data-only' });
     return { guard, volumeRecords: parseVolumeRecords(object) };
   }
 

@@ -1,3 +1,4 @@
+import { usesClient } from '../../decision/etcd-access.ts';
 import { isNamedAfter, isOutOfRange } from '../../decision/ordinals.ts';
 import type { KubernetesObject } from '../../kubernetes/api/api.ts';
 import type { ClusterSnapshot } from '../../kubernetes/guards/cluster-reader.ts';
@@ -26,7 +27,7 @@ export function findLeftoverClaims(
   const usedClaims = new Set(livePods.flatMap((pod) => getClaimNames(pod, getMemberPort(guard.spec, pod))));
   const unanswered = parseClaimOnlyRecords(object);
   return listProtectedClaims(object)
-    .filter(({ uid }) => access !== 'client' || uid in unanswered)
+    .filter(({ uid }) => !usesClient({ access }) || uid in unanswered)
     .filter(({ uid }) => claims.some(({ metadata }) => metadata.uid === uid))
     .filter(({ name, pod }) => !usedClaims.has(name) && !sets.some((set) => wantsPod(set, pod)))
     .map(({ name }) => name);

@@ -73,7 +73,7 @@ export function buildObservation(options: ObservationOptions = {}): Observation 
     reason: 'Spared' as const,
     handOffTo: null,
   }));
-  const guard = { namespace, name, policy: { ...POLICY, ...given.policy } };
+  const guard = { namespace, name, policy: { ...POLICY, ...given.policy }, access: { kind: 'client' } as const };
   const { expectedVoters: voters } = given;
   const expecting = { ...guard, ...(voters !== undefined && { voters }) };
   const view = buildClusterView({ guard: expecting, pods, reservations }, answers);

@@ -26,7 +26,7 @@ async function start(
 }
 
 const listEvents = ({ events }: LockedEtcd) => events.map(({ reason, message }) => [reason, message]);
-const hasMark = ({ api }: LockedEtcd) => getEtcdAccess(api.at('EtcdGuard', 'etcd')) === 'none';
+const hasMark = ({ api }: LockedEtcd) => getEtcdAccess(api.at('EtcdGuard', 'etcd')).kind === 'none';
 
 /** Returns a function that tells the lowest number of PVCs that EtcdGuards have protected at any call since. */
 function watchProtection({ api }: LockedEtcd): () => number {

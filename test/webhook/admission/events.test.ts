@@ -210,7 +210,7 @@ test('the deletion of a member that is known to be down records a Normal Event',
   const verdict = { kind: 'allow', reason: 'KnownDown', message: 'It is down.' } as const;
   const result: ReviewResult = {
     verdict: { ...verdict, member: null, warnings: [], reserve: 'ifPossible' },
-    guard: { namespace: 'default', name: 'etcd', policy },
+    guard: { namespace: 'default', name: 'etcd', policy, access: { kind: 'client' } },
     view: null,
     handOff: { kind: 'not-attempted' },
     involvedObjects,

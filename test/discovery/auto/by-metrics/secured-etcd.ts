@@ -40,7 +40,7 @@ export class SecuredEtcd extends LockedEtcd {
   }
 
   get access() {
-    return getEtcdAccess(this.api.at('EtcdGuard', 'etcd'));
+    return getEtcdAccess(this.api.at('EtcdGuard', 'etcd')).kind;
   }
 
   get status() {
