@@ -11,8 +11,13 @@ const SAMPLE = new RegExp(
 const ID_LABEL = /(?:^|,)(?:server_id|Remote|To)="(?<id>\w+)"/;
 /** Longer than any line that SAMPLE matches. */
 const MAX_LINE_LENGTH = 512;
-/** Three samples for each of 100 peers, and those of the member itself. */
+/** The member's own samples and its member list. */
 const MAX_SAMPLES = 320;
+/**
+ * The limit for connected peers, and for disconnected ones. Until it restarts, a member keeps each removed peer as one or
+ * the other. Further disconnected peers are dropped: any that are kept can stand for the dead voters.
+ */
+const MAX_PEERS = 2_000;
 
 interface Sample {
   readonly name: string;
@@ -27,6 +32,9 @@ interface Sample {
  */
 export class MetricsParser {
   readonly #samples: Sample[] = [];
+  readonly #connectedPeers = new Set<MemberId>();
+  /** The peers that are disconnected, or to which a message has ever failed. */
+  readonly #failedPeers = new Set<MemberId>();
   /** The incomplete last line with the line break before it, or nothing if that line is too long. */
   #rest = '\n';
 
@@ -40,10 +48,10 @@ export class MetricsParser {
 
   /** Returns null unless the page is that of one etcd member. */
   end(): MemberMetrics | null {
-    const [id, otherId] = this.#listIds('server_id', true);
+    const [id, otherId] = this.#listIds('server_id');
     const [isLeader, hasLeader] = [this.#findFlag('server_is_leader'), this.#findFlag('server_has_leader')];
     if (id === undefined || otherId !== undefined || isLeader === null || hasLeader === null) return null;
-    if (this.#samples.length > MAX_SAMPLES) return null;
+    if (this.#isOverLimit()) return null;
     const appliedIndex = this.#findIndex('server_proposals_applied_total');
     const committedIndex = this.#findIndex('server_proposals_committed_total');
     return {
@@ -60,28 +68,50 @@ export class MetricsParser {
 
   #addSamples(text: string): void {
     for (const { groups: { name = '', labels = '', value } = {} } of text.matchAll(SAMPLE)) {
-      if (this.#samples.length > MAX_SAMPLES) break;
-      this.#samples.push({ name, id: parseIdLabel(labels), value: Number(value) });
+      if (this.#isOverLimit()) break;
+      this.#addSample({ name, id: parseIdLabel(labels), value: Number(value) });
     }
   }
 
+  #addSample(sample: Sample): void {
+    const { name, id, value } = sample;
+    const isPositive = value > 0;
+    switch (name) {
+      case 'network_active_peers':
+        return isPositive ? this.#addConnectedPeer(id) : this.#addFailedPeer(id);
+      case 'network_peer_sent_failures_total':
+        return isPositive ? this.#addFailedPeer(id) : undefined;
+      default:
+        // etcd 3.6 has a 0 for each member that was ever removed, also after a restart.
+        if (isPositive || name !== 'network_known_peers') this.#samples.push(sample);
+    }
+  }
+
+  #addConnectedPeer(id: MemberId | null): void {
+    if (id !== null) this.#connectedPeers.add(id);
+  }
+
+  #addFailedPeer(id: MemberId | null): void {
+    if (id === null || this.#connectedPeers.has(id)) return;
+    if (this.#failedPeers.size < MAX_PEERS) this.#failedPeers.add(id);
+  }
+
+  #isOverLimit(): boolean {
+    return this.#samples.length > MAX_SAMPLES || this.#connectedPeers.size > MAX_PEERS;
+  }
+
   #getPeers(ownId: MemberId): Pick<MemberMetrics, 'members' | 'connectedPeers' | 'disconnectedPeers'> {
-    const members = this.#listIds('network_known_peers', true);
-    const connectedPeers = this.#listIds('network_active_peers', true).filter((id) => id !== ownId);
-    const tried = [
-      ...this.#listIds('network_active_peers', false),
-      ...this.#listIds('network_peer_sent_failures_total', true),
-    ];
+    const members = this.#listIds('network_known_peers');
     return {
       members: members.length === 0 ? null : members,
-      connectedPeers,
-      disconnectedPeers: [...new Set(tried)].filter((id) => id !== ownId && !connectedPeers.includes(id)),
+      connectedPeers: [...this.#connectedPeers].filter((id) => id !== ownId),
+      disconnectedPeers: [...this.#failedPeers].filter((id) => id !== ownId && !this.#connectedPeers.has(id)),
     };
   }
 
-  /** Returns the members whose sample of this metric is positive, or those whose sample is not. */
-  #listIds(metric: string, isPositive: boolean): readonly MemberId[] {
-    const samples = this.#samples.filter(({ name, value }) => name === metric && value > 0 === isPositive);
+  /** Returns the members whose sample of this metric is positive. */
+  #listIds(metric: string): readonly MemberId[] {
+    const samples = this.#samples.filter(({ name, value }) => name === metric && value > 0);
     return [...new Set(samples.flatMap(({ id }) => id ?? []))];
   }
 

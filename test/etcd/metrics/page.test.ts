@@ -56,8 +56,42 @@ test.each([
   ['whose id is in a comment', PAGE_OF_3_6.replace('etcd_server_id{', '# etcd_server_id{')],
   ['that joins those of two members', PAGE_OF_3_5 + PAGE_OF_3_6],
   ['with thousands of peers', PAGE_OF_3_6 + listPeers(5_000)],
+  ['with thousands of members', PAGE_OF_3_6 + listPeers(1_000).replaceAll('active_peers', 'known_peers')],
 ])("a page %s is not etcd's", (_, page) => {
   expect(parsePage(page)).toBeNull();
+});
+
+const listRemoved = (count: number, metric: string, value: number) =>
+  Array.from({ length: count }, (_, at) => {
+    const labels = metric.endsWith('_total') ? `To="${100_000 + at}"` : `Local="c3",Remote="${100_000 + at}"`;
+    return `etcd_network_${metric}{${labels}} ${value}\n`;
+  }).join('');
+
+describe('the samples of removed members', () => {
+  test.each([310, 20_000])('change nothing on etcd 3.6, which keeps a 0 for each of %i', (count) => {
+    expect(parsePage(listRemoved(count, 'known_peers', 0) + PAGE_OF_3_6)).toEqual(parsePage(PAGE_OF_3_6));
+  });
+
+  test('hide no peer of etcd 3.5 after a learner was added and removed 180 times', () => {
+    const removed = listRemoved(180, 'active_peers', 0) + listRemoved(180, 'peer_sent_failures_total', 7);
+    const member = parsePage(removed + PAGE_OF_3_5);
+    expect(member).toMatchObject({ isLeader: true, connectedPeers: ['b0b'] });
+    expect(member?.disconnectedPeers.slice(180)).toEqual(['dead', 'ab5e']);
+  });
+
+  test('hide no peer if etcd still counts 310 of them as connected', () => {
+    const member = parsePage(listRemoved(310, 'active_peers', 1) + PAGE_OF_3_5);
+    expect([member?.connectedPeers.slice(310), member?.disconnectedPeers]).toEqual([['b0b'], ['dead', 'ab5e']]);
+  });
+
+  test.each([
+    ['active_peers', 0],
+    ['peer_sent_failures_total', 7],
+  ])('take bounded memory in %s, and leave a disconnected peer for each voter that may be dead', (metric, value) => {
+    const member = parsePage(listRemoved(20_000, metric, value) + PAGE_OF_3_5);
+    expect(member).toMatchObject({ isLeader: true, connectedPeers: ['b0b'] });
+    expect(member?.disconnectedPeers).toHaveLength(2_000);
+  });
 });
 
 test('the rest of a line that is too long is not taken for a sample', () => {
