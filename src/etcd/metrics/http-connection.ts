@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { Agent, get, type IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
 import { finished } from 'node:stream/promises';
 import type { Clock } from '../../concurrency/clock.ts';
 import { getErrorCode } from '../../text/error.ts';
@@ -11,6 +12,7 @@ import type { EtcdMethod, EtcdRequestObserver } from '../types.ts';
 const MAX_PAGE_BYTES = 2 * 1024 * 1024;
 /** Each chunk costs CPU time, so a smaller one counts as this size. etcd writes a few kilobytes at a time. */
 const MIN_CHUNK_BYTES = 256;
+const TOO_LARGE: Outcome<never> = { ok: false, failure: buildErrorFailure({ kind: 'PageTooLarge' }) };
 
 /** One of etcd's pages, and how its response is read. */
 export interface PageRequest<T> {
@@ -55,18 +57,20 @@ export class HttpConnection {
   }
 
   async #read<T>({ path, onText, finish }: PageRequest<T>, signal: AbortSignal): Promise<Outcome<T>> {
+    const limit = new SizeLimit();
     try {
-      const response = await this.#send(path, signal);
-      if (!(await readBody(response, onText)))
-        return { ok: false, failure: buildErrorFailure({ kind: 'PageTooLarge' }) };
-      return finish(response.statusCode ?? 0);
+      const response = await this.#send(path, signal, limit);
+      await readBody(response, limit, onText);
+      return limit.isExceeded ? TOO_LARGE : finish(response.statusCode ?? 0);
     } catch (error) {
+      if (limit.isExceeded) return TOO_LARGE;
       return { ok: false, failure: signal.aborted ? TIMED_OUT : classifySocketError(getErrorCode(error)) };
     }
   }
 
-  async #send(path: string, signal: AbortSignal): Promise<IncomingMessage> {
+  async #send(path: string, signal: AbortSignal, limit: SizeLimit): Promise<IncomingMessage> {
     const request = get(`http://${this.#address}${path}`, { agent: this.#agent, signal });
+    request.once('socket', (socket) => limit.watch(socket));
     // An error after the headers also ends the response, where it is handled.
     request.on('error', () => undefined);
     // etcd sends no interim response, and no limit would count a flood of them.
@@ -76,26 +80,54 @@ export class HttpConnection {
       if (response !== undefined) return response;
     } catch (error) {
       // An idle connection may have gone stale, as when the member has restarted.
-      if (!request.reusedSocket || signal.aborted) throw error;
+      if (!request.reusedSocket || signal.aborted || limit.isExceeded) throw error;
     }
-    return this.#send(path, signal);
+    return this.#send(path, signal, limit);
   }
 }
 
-/** Returns false if the body is too large, and then closes the connection. */
-async function readBody(response: IncomingMessage, onText: PageRequest<unknown>['onText']): Promise<boolean> {
-  const { socket } = response;
-  const startBytes = socket.bytesRead;
-  let chunks = 0;
-  const isTooLarge = () => Math.max(socket.bytesRead - startBytes, chunks * MIN_CHUNK_BYTES) > MAX_PAGE_BYTES;
+async function readBody(
+  response: IncomingMessage,
+  limit: SizeLimit,
+  onText: PageRequest<unknown>['onText'],
+): Promise<void> {
   // An iterator would join the chunks, and so hide their number.
   response.setEncoding('latin1').on('data', (text: string) => {
-    chunks += 1;
-    if (isTooLarge()) response.destroy();
+    limit.countChunk();
+    if (limit.isExceeded) response.destroy();
     else onText?.(text);
   });
-  await finished(response).catch((error: unknown) => {
-    if (!isTooLarge()) throw error;
-  });
-  return !isTooLarge();
+  await finished(response);
+}
+
+/** The listener of each socket's latest request. */
+const byteCounters = new WeakMap<Socket, (data: Buffer) => void>();
+
+/** Limits the size of one response. */
+class SizeLimit {
+  #bytes = 0;
+  #chunks = 0;
+
+  get isExceeded(): boolean {
+    return Math.max(this.#bytes, this.#chunks * MIN_CHUNK_BYTES) > MAX_PAGE_BYTES;
+  }
+
+  countChunk(): void {
+    this.#chunks += 1;
+  }
+
+  /**
+   * Counts all that arrives until the socket's next request, and closes the socket at the limit. The HTTP parser skips
+   * blank lines and the leading zeros of a chunk's size without an event.
+   */
+  watch(socket: Socket): void {
+    const countBytes = (data: Buffer): void => {
+      this.#bytes += data.length;
+      if (this.isExceeded) socket.destroy();
+    };
+    const previous = byteCounters.get(socket);
+    if (previous !== undefined) socket.off('data', previous);
+    byteCounters.set(socket, countBytes);
+    socket.on('data', countBytes);
+  }
 }

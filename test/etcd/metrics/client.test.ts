@@ -61,6 +61,14 @@ function flood(output: ServerResponse | Socket, text: string): void {
   fill();
 }
 
+/** Sends `start`, and then `text` without an end. */
+function floodRaw(start: string, text: string): RequestListener {
+  return ({ socket }) => {
+    socket.write(start);
+    flood(socket, text.repeat(10_000));
+  };
+}
+
 describe('a round', () => {
   test('reads /metrics of each member', async () => {
     const members = [await startMember('old', answer(200, PAGE_OF_3_5)), await startMember('new')];
@@ -185,10 +193,30 @@ describe('a page harms no other review', () => {
       'hides its size in chunk extensions',
       answerRaw(`${CHUNKED}${`1;${'x'.repeat(10_000)}\r\n\n\r\n`.repeat(500)}0\r\n\r\n`),
     ],
+    ['is blank lines without an end, before any header', floodRaw('', '\r\n')],
+    ['has a chunk size with endless zeros', floodRaw(CHUNKED, '0')],
+    ['has such a size after its first chunk', floodRaw(`${CHUNKED}1\r\n\n\r\n`, '0')],
   ])('if it %s: the client hangs up before the timeout', async (_, listener) => {
     const member = await startMember('huge', listener);
     const round = createClient().read([member, await startMember('etcd-1')], TIMEOUT_MS);
     expect(await summarize(round)).toEqual(['error PageTooLarge', 'ok']);
+    await expect.poll(() => member.sockets.map(({ destroyed }) => destroyed)).toEqual([true]);
+  });
+
+  test('if it is too large on a reused connection: it is not requested again', async () => {
+    const member = await startMember('huge', (request, response) =>
+      (member.requests.length === 1 ? serveEtcd : floodRaw('', '\r\n'))(request, response),
+    );
+    const { read } = createClient();
+    await read([member], TIMEOUT_MS);
+    expect(await summarize(read([member], TIMEOUT_MS))).toEqual(['error PageTooLarge']);
+    expect([member.requests.length, member.sockets.length]).toEqual([2, 1]);
+  });
+
+  test('if endless blank lines follow it: the client hangs up', async () => {
+    const page = `HTTP/1.1 200 OK\r\ncontent-length: ${PAGE_OF_3_6.length}\r\n\r\n${PAGE_OF_3_6}`;
+    const member = await startMember('huge', floodRaw(page, '\r\n'));
+    expect(await summarize(createClient().read([member], TIMEOUT_MS))).toEqual(['ok']);
     await expect.poll(() => member.sockets.map(({ destroyed }) => destroyed)).toEqual([true]);
   });
 
@@ -259,6 +287,13 @@ describe('a connection', () => {
     expect([member.requests.length, member.sockets.length]).toEqual([4, 1]);
     await clock.advance(3_000);
     await expect.poll(() => member.sockets[0]?.destroyed).toBe(true);
+  });
+
+  test('carries any number of pages, because the limit is for each', async () => {
+    const member = await startMember('etcd-0', answer(200, `${'#'.repeat(1_500_000)}\n${PAGE_OF_3_6}`));
+    const { read } = createClient();
+    for (let round = 0; round < 3; round += 1) expect(await summarize(read([member], TIMEOUT_MS))).toEqual(['ok']);
+    expect(member.sockets).toHaveLength(1);
   });
 
   test('that has gone stale is replaced within the same round', async () => {
