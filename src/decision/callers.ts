@@ -37,10 +37,11 @@ export function mayBeGarbageCollector(caller: Caller | undefined): boolean {
 
 /**
  * True if the garbage collector deletes the pod. Of the controllers that share an account, only the garbage collector
- * names the pod's uid as a precondition.
+ * sends both a uid precondition and a propagation policy. The device taint controller sends only the uid.
  */
-export function isGarbageCollection({ user, preconditionUid }: RequestFacts): boolean {
-  return user.name === GARBAGE_COLLECTOR || (user.name === CONTROLLER_MANAGER && preconditionUid !== null);
+export function isGarbageCollection({ user, preconditionUid, hasPropagationPolicy }: RequestFacts): boolean {
+  if (user.name === GARBAGE_COLLECTOR) return true;
+  return user.name === CONTROLLER_MANAGER && preconditionUid !== null && hasPropagationPolicy === true;
 }
 
 /** True for the controllers of node and device taints, and for the account that they may share with all others. */

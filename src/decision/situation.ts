@@ -40,6 +40,8 @@ export interface RequestFacts {
   readonly user: Caller;
   /** `preconditions.uid` of the request's DeleteOptions, or null if it is not set. */
   readonly preconditionUid: string | null;
+  /** Set if the request's DeleteOptions have a `propagationPolicy`. */
+  readonly hasPropagationPolicy?: true;
   /** Set if the request only restarts the pod's containers and keeps the pod. */
   readonly restart?: true;
   /** The time at which a new `activeDeadlineSeconds` would terminate the pod. */

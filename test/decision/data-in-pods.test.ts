@@ -33,7 +33,10 @@ const EXCEPTIONS: readonly (readonly [name: string, limit: string, applies: (s: 
   [
     'the garbage collector under a shared account',
     ONLY_WARNED,
-    ({ request }) => request.user.name === 'system:kube-controller-manager' && request.preconditionUid !== null,
+    ({ request }) =>
+      request.user.name === 'system:kube-controller-manager' &&
+      request.preconditionUid !== null &&
+      request.hasPropagationPolicy === true,
   ],
   ["etcd's operator", ONLY_WARNED, isOperator],
   ['etcd was never reached, or its metrics are lost', DATA_LOSS, ({ guards }) => !guards.every(isInForce)],
@@ -41,16 +44,25 @@ const EXCEPTIONS: readonly (readonly [name: string, limit: string, applies: (s: 
 
 /** A guarded pod that runs, and whose data is on an emptyDir, under auto-protect's policy for either size. */
 const runningOnEmptyDir = fc
-  .tuple(fc.oneof(smallScenes, scenes, metricsScenes), fc.constantFrom('Warn', 'Warn', 'Enforce'), fc.boolean())
+  .tuple(
+    fc.oneof(smallScenes, scenes, metricsScenes),
+    fc.constantFrom('Warn', 'Warn', 'Enforce'),
+    fc.boolean(),
+    fc.boolean(),
+  )
   .filter(([{ situation }]) => situation.guards.length === 1 && !situation.guards[0]?.membersRunOnNodes)
-  .map(([{ situation, ...scene }, quorum, namesUid]): Scene => {
+  .map(([{ situation, ...scene }, quorum, namesUid, hasPolicy]): Scene => {
     const { request, target, guards } = situation;
     const running = { terminating: false, mirror: false, unscheduled: false, finished: false, downCause: null };
     return {
       ...scene,
       situation: {
         ...situation,
-        request: { ...request, preconditionUid: namesUid ? target.uid : null },
+        request: {
+          ...request,
+          preconditionUid: namesUid ? target.uid : null,
+          ...(hasPolicy && { hasPropagationPolicy: true }),
+        },
         target: { ...target, ...running, data: { kind: 'lost', where: 'on an emptyDir' } },
         guards: guards.map((guard) => ({ ...guard, policy: { ...AUTOMATIC_POLICY, quorum } })),
       },

@@ -133,6 +133,7 @@ function buildSituation(words: Words, { verb }: Description, pods: readonly stri
       dryRun: words.has('dryRun'),
       user: { name: words.text('user') ?? 'jane', groups: words.names('groups') },
       preconditionUid: words.text('precondition'),
+      ...(words.has('propagation') && { hasPropagationPolicy: true as const }),
       ...(words.has('restart') && { restart: true as const }),
     },
     target: buildTarget(words, name),

@@ -74,6 +74,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   groups: 'the groups of who asks',
   dryRun: 'the request is a dry run',
   precondition: 'uid precondition of the request: own or other',
+  propagation: 'the request has a propagationPolicy',
   noUid: "the pod's uid is not known",
   breakGlass: 'the break-glass annotation',
   until: 'the break-glass-until annotation; it is noon of 2026-01-15 UTC',

@@ -83,13 +83,13 @@ function decideWithoutAnswers(s: Situation, guard: Guard): Core {
 /** Clause "Data in the pod": what `quorum: Warn` covers. */
 function isOnlyWarned(s: Situation, { policy, podsFrom }: Guard): boolean {
   if (policy.quorum === 'Enforce' || isVolumeLost(s)) return false;
-  const { user, preconditionUid } = s.request;
+  const { user, preconditionUid, hasPropagationPolicy } = s.request;
   return [
     s.target.data.kind !== 'lost',
     policy.deletionProtection === false,
     podsFrom === 'addresses',
     user.name === 'system:serviceaccount:kube-system:generic-garbage-collector',
-    user.name === 'system:kube-controller-manager' && preconditionUid !== null,
+    user.name === 'system:kube-controller-manager' && preconditionUid !== null && hasPropagationPolicy === true,
   ].includes(true);
 }
 

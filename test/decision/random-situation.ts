@@ -221,11 +221,15 @@ export const smallScenes = sceneSketches(weighted([3, 1], [1, 2])).map(buildScen
 
 /** Small clusters on emptyDirs under `quorum: Warn`. Some requests name the pod's uid, and some guards are from files. */
 export const dataInPodScenes = fc
-  .tuple(sceneSketches(weighted([3, 1], [2, 2], [1, 3])), fc.boolean(), oneIn(5))
-  .map(([sketch, namesUid, isFromFile]): Scene => {
+  .tuple(sceneSketches(weighted([3, 1], [2, 2], [1, 3])), fc.boolean(), oneIn(3), oneIn(5))
+  .map(([sketch, namesUid, lacksPolicy, isFromFile]): Scene => {
     const { situation, ...scene } = buildScene({
       ...sketch,
-      request: { ...sketch.request, preconditionUid: namesUid ? 'uid' : null },
+      request: {
+        ...sketch.request,
+        preconditionUid: namesUid ? 'uid' : null,
+        ...(!lacksPolicy && { hasPropagationPolicy: true }),
+      },
       policy: { ...sketch.policy, quorum: 'Warn' },
       facts: { ...sketch.facts, data: { kind: 'lost', where: 'on an emptyDir' } },
     });

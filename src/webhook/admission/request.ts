@@ -129,11 +129,12 @@ function parseEvictionRequest(uid: string, request: Json): GuardedRequest | stri
 
 /** Parses the fields that deletions and evictions share. */
 function parseCommonFields(request: Json, deleteOptions: DeleteOptions = {}) {
-  const { gracePeriodSeconds = null, preconditions } = deleteOptions;
+  const { gracePeriodSeconds = null, preconditions, propagationPolicy } = deleteOptions;
   return {
     dryRun: isDryRun(request, deleteOptions),
     user: parseCaller(request),
     preconditionUid: nonEmpty(preconditions?.uid),
+    ...(nonEmpty(propagationPolicy) !== null && { hasPropagationPolicy: true as const }),
     gracePeriodSeconds,
   };
 }

@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { isGarbageCollection } from '../../../src/decision/callers.ts';
 import { parsePodSnapshot } from '../../../src/pods/pod.ts';
+import { parsePodRequest } from '../../../src/webhook/admission/request.ts';
 import { decodeReview } from './decode-review.ts';
 
 const PODS = { group: '', version: 'v1', resource: 'pods' };
@@ -160,6 +162,16 @@ describe('decodeReview of a deletion', () => {
     ['options.dryRun', { options: { dryRun: ['All'] } }],
   ])('sees a dry run in %s', (_where, over) => {
     expect(decodeReview(review(deletion(over)))).toMatchObject({ request: { dryRun: true } });
+  });
+
+  test.each([
+    ['the garbage collector', { propagationPolicy: 'Background' }, true],
+    ['the device taint controller', {}, false],
+  ])('tells %s under a shared account by its options', (_, options, expected) => {
+    const userInfo = { username: 'system:kube-controller-manager' };
+    const request = parsePodRequest('u1', deletion({ userInfo, options: { preconditions: { uid: 'p' }, ...options } }));
+    if (request === null || typeof request === 'string') throw new Error('the request is not usable');
+    expect(isGarbageCollection(request)).toBe(expected);
   });
 
   test('uses defaults when the options are absent', () => {
