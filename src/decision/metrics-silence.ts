@@ -1,11 +1,8 @@
 import type { Answer, PodForRules } from './situation.ts';
 
-/** How long silent metrics deny deletions. After that, an EtcdGuard that has never logged in keeps only the data. */
-export const MAX_METRICS_SILENCE_MS = 120_000;
-
 /**
- * True if no member's metrics answer, or if a member works, and its metrics don't answer although its pod is Ready. A
- * member that is down, catches up or has a stalled disk does not count, because the others need their protection then.
+ * True if no member's metrics answer, or if a member works, and its metrics don't answer although its pod is Ready. The
+ * network may then be the cause. That is not so if a member is down, catches up or has a stalled disk.
  */
 export function areMetricsSilent(
   answers: ReadonlyMap<string, Answer>,

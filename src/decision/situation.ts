@@ -126,8 +126,6 @@ export interface Guard extends GuardForRules {
    * a pod has lost its member, or no quorum answers.
    */
   readonly statefulSets?: readonly StatefulSetState[];
-  /** For how much longer the metrics may be silent before deletions are allowed. Absent if silence denies for good. */
-  readonly remainingSilenceMs?: number;
   /** The tool that applies the EtcdGuard, and would revert a patch. Absent if none is known. */
   readonly managedBy?: string;
   /** The requirements of its selector. Absent for an EtcdGuard from a file. */
@@ -285,6 +283,8 @@ export interface PodFacts extends PodForRules {
   readonly servesTls?: boolean;
   /** The same for its peer port. */
   readonly servesPeerTls?: boolean;
+  /** Set if the EtcdGuard uses the metrics, and the pod runs etcd but shows no listener for them. */
+  readonly lacksMetricsListener?: true;
   readonly dataRecord?: VolumeFacts;
 }
 

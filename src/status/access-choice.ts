@@ -1,19 +1,14 @@
-import { getProcessActiveMs, type ActiveMs } from '../concurrency/clock.ts';
-import type { IsBusy } from '../concurrency/yield.ts';
 import { getQuorumSize, hasQuorum } from '../decision/cluster-view.ts';
 import { isDataOnly, withoutMetrics } from '../decision/etcd-access.ts';
 import { lacksUser } from '../decision/messages/rejected-credentials.ts';
-import { areMetricsSilent } from '../decision/metrics-silence.ts';
-import { findCause } from '../decision/situation.ts';
 import type { RoundOptions } from '../etcd/types.ts';
 import type { ConditionState } from '../kubernetes/api/metav1.ts';
 import { hasCredentials, isAutoMade } from '../kubernetes/guards/auto-made.ts';
 import type { ClusterReader, ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import { haveMetricsListeners } from '../kubernetes/guards/etcd-access.ts';
+import { haveAllListeners, haveLostListeners } from '../kubernetes/guards/etcd-access.ts';
 import { getLastKnownVoters } from '../kubernetes/guards/guard-resource.ts';
-import { getRemainingSilenceMs } from '../kubernetes/guards/metrics-hints.ts';
 import type { RoundResult } from './cluster-status.ts';
-import { buildMetricsCondition, buildSilentMetricsCondition, getStoredMetricsCondition } from './metrics-condition.ts';
+import { buildMetricsCondition, getStoredMetricsCondition } from './metrics-condition.ts';
 import { askMembers } from './observation.ts';
 
 /** A guard with the way in which it asks etcd, and etcd's answers. */
@@ -29,34 +24,22 @@ export interface AccessChoice extends AskedGuard {
   readonly metricsRound?: RoundResult;
   /** The condition MetricsReachable, or null if the guard does not ask etcd by its metrics. */
   readonly condition: ConditionState | null;
-  /** Set if the guard has stopped using the metrics, although it has no other way to ask etcd. */
-  readonly end?: 'silence' | 'no-listener';
+  /** Set if the pods have lost their listeners for the metrics, and the guard has no other way to ask etcd. */
+  readonly hasLostMetrics?: true;
 }
 
 /** How long a pod without a StatefulSet may be missing before its member no longer counts. */
 const RECENT_PODS_MS = 600_000;
-/** If the event loop was busy for half of a member's timeout, the member may have answered in time. */
-const MAX_ACTIVE_MS = 1_000;
 
 /** Decides at each reconcile whether one guard asks etcd by its metrics (docs/dev/decision.md#asking-by-metrics). */
 export class AccessChooser {
   readonly #reader: ClusterReader;
-  readonly #isBusy: IsBusy;
-  readonly #activeMs: ActiveMs;
   /** When the guard last had each number of pods. */
   readonly #podCounts = new Map<number, number>();
   #lastPodCount: number | undefined;
-  #silenceEndsAtMs = Infinity;
 
-  constructor(reader: ClusterReader, isBusy: IsBusy = () => false, activeMs = getProcessActiveMs) {
+  constructor(reader: ClusterReader) {
     this.#reader = reader;
-    this.#isBusy = isBusy;
-    this.#activeMs = activeMs;
-  }
-
-  /** The time until silent metrics are given up. */
-  get nextCheckInMs(): number {
-    return this.#silenceEndsAtMs - this.#reader.nowMs();
   }
 
   /** `withClient` is the guard after a round with the etcd client, or with no answers if it has no credentials. */
@@ -64,38 +47,16 @@ export class AccessChooser {
     const { snapshot, storedStatus } = withClient.resolved;
     const stored = getStoredMetricsCondition(storedStatus);
     const unused = { ...withClient, clientRound: withClient.round, condition: null };
-    this.#silenceEndsAtMs = Infinity;
     // A failed read says nothing about etcd.
     if (snapshot === null) return { ...unused, condition: stored };
     if (stored === null ? !mayBegin(snapshot, withClient.round) : isClientWorking(withClient.round)) return unused;
-    if (!haveMetricsListeners(snapshot.object, snapshot.livePods))
-      return stored === null ? unused : { ...unused, end: 'no-listener' };
-    const recentPodCount = this.#countRecentPods(snapshot);
+    if (haveLostListeners(snapshot.guard, snapshot.livePods)) return { ...unused, hasLostMetrics: true };
     const access = { kind: 'metrics', fallback: withoutMetrics(snapshot.access) } as const;
+    const recentPodCount = this.#countRecentPods(snapshot);
     const resolved = this.#reader.withAccess(withClient.resolved, { access, recentPodCount });
-    const { round, isOwnFault } = await this.#ask(resolved, options);
-    const chosen = { ...unused, resolved, round, metricsRound: round, condition: buildMetricsCondition(round) };
-    if (stored === null) return isReadyToProtect(chosen) ? chosen : { ...unused, metricsRound: round };
-    if (!areMetricsSilent(round.answers, resolved.cluster.pods)) return chosen;
-    return isOwnFault ? { ...chosen, condition: stored } : this.#awaitEndOfSilence(chosen, unused, snapshot);
-  }
-
-  /** Keeps the silent metrics in use, until they have been silent for too long. */
-  #awaitEndOfSilence(asked: AccessChoice, unused: AccessChoice, { guard }: ClusterSnapshot): AccessChoice {
-    const nowMs = this.#reader.nowMs();
-    const remainingMs = getRemainingSilenceMs(guard, nowMs);
-    if (remainingMs === 0) return { ...unused, end: 'silence' };
-    this.#silenceEndsAtMs = nowMs + (remainingMs ?? Infinity);
-    return { ...asked, condition: buildSilentMetricsCondition(asked.round, { mayEnd: remainingMs !== null }) };
-  }
-
-  /** `isOwnFault` is true if a request may have failed only because this process is overloaded. */
-  async #ask({ cluster }: ResolvedGuard, options: RoundOptions) {
-    const [wasBusy, activeBeforeMs] = [this.#isBusy(), this.#activeMs()];
-    const round = await askMembers(cluster, undefined, options);
-    const isBusy = wasBusy || this.#isBusy() || this.#activeMs() - activeBeforeMs >= MAX_ACTIVE_MS;
-    const causes = new Set([...round.answers.values()].map((answer) => findCause(answer)?.kind));
-    return { round, isOwnFault: causes.has('NotSent') || (isBusy && causes.has('Timeout')) };
+    const round = await askMembers(resolved.cluster, undefined, options);
+    if (stored === null && !isReadyToProtect({ resolved, round })) return { ...unused, metricsRound: round };
+    return { ...unused, resolved, round, metricsRound: round, condition: buildMetricsCondition(resolved, round) };
   }
 
   /** Returns the highest recent number of pods. A replica that has just got the Lease starts from the stored voters. */
@@ -109,9 +70,9 @@ export class AccessChooser {
 }
 
 /** Only an auto-made guard without credentials begins to use the metrics, and only if etcd does not let it in. */
-function mayBegin({ object, guard, access }: ClusterSnapshot, { answers }: RoundResult): boolean {
+function mayBegin({ object, guard, access, livePods }: ClusterSnapshot, { answers }: RoundResult): boolean {
   const isLockedOut = isDataOnly({ access }) || [...answers.values()].some(lacksUser);
-  return isLockedOut && isAutoMade(object.metadata) && !hasCredentials(guard);
+  return isLockedOut && isAutoMade(object.metadata) && !hasCredentials(guard) && haveAllListeners(guard, livePods);
 }
 
 function isClientWorking({ view, answers }: RoundResult): boolean {

@@ -253,7 +253,7 @@ export function withTransitionTimes(
  * - RestoreFinished is next, because a restore explains the outage, and even that there is no pod.
  * - Accepted and InForce follow, because a guard that fails either might protect nothing.
  * - Progressing precedes the conditions about etcd's health, because its reason also says why the rollout is blocked.
- * - MetricsReachable precedes Reachable, because it says why etcd can't be reached, and that the protection may end.
+ * - MetricsReachable precedes Reachable, because it says why etcd can't be reached.
  * - Reachable precedes Healthy, because the health of an unreachable cluster is unknown.
  * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy. ServiceFound follows NoLeader and
  *   LeaderUnclear, so that it does not hide a lost quorum.

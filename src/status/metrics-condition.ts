@@ -1,7 +1,8 @@
 // What the status, the commands and the Events say about a guard that asks etcd by its metrics.
 
 import { isInForce } from '../decision/etcd-access.ts';
-import { CREDENTIALS_LINK } from '../decision/messages/by-metrics.ts';
+import { CREDENTIALS_LINK, SILENCE_CAUSES } from '../decision/messages/by-metrics.ts';
+import { areMetricsSilent } from '../decision/metrics-silence.ts';
 import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import { hasCredentials } from '../kubernetes/guards/auto-made.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
@@ -15,21 +16,20 @@ import { describeFailedAnswers, type RoundResult } from './cluster-status.ts';
 const BY_METRICS = `etcd-guard can't log in to this etcd, and checks the deletions of its pods by etcd's metrics`;
 const WITH_CREDENTIALS = `Credentials would add leadership transfers, alarms, the check for the last good copy, and the commands replace and handoff: see ${CREDENTIALS_LINK}`;
 
-/** Builds the condition MetricsReachable for metrics that answer. */
-export function buildMetricsCondition({ answers }: RoundResult): ConditionState {
+/** Builds the condition MetricsReachable. */
+export function buildMetricsCondition({ cluster }: ResolvedGuard, { answers }: RoundResult): ConditionState {
+  if (areMetricsSilent(answers, cluster.pods)) return buildSilentCondition(answers);
   const isEstimated = [...answers.values()].some((one) => one.kind === 'status' && one.fromMetrics?.isListEstimated);
   if (!isEstimated) return buildTrueCondition('MetricsAnswer', `${BY_METRICS}. ${WITH_CREDENTIALS}`);
   const estimate = 'Before etcd 3.6 they have no member list, so the voters are an estimate';
   return buildTrueCondition('MemberListEstimated', `${BY_METRICS}. ${estimate}. ${WITH_CREDENTIALS}`);
 }
 
-/** `mayEnd` is true if the guard gives up metrics that stay silent. */
-export function buildSilentMetricsCondition({ answers }: RoundResult, { mayEnd }: { readonly mayEnd: boolean }) {
-  const end = mayEnd ? '. After two minutes of that, it no longer protects the leader and the quorum' : '';
+function buildSilentCondition(answers: RoundResult['answers']): ConditionState {
   const causes = describeFailedAnswers(answers).join('; ') || 'there is no pod';
   return buildFalseCondition(
     'MetricsSilent',
-    `${BY_METRICS}, but they don't answer, so it denies what it can't check${end} (${causes})`,
+    `etcd does not answer at the port of its metrics, so etcd-guard denies the deletions that it can't check. ${SILENCE_CAUSES} (${causes})`,
   );
 }
 
@@ -47,15 +47,10 @@ export function describeMetricsAccess({
   return conditions.flatMap(({ type, message }) => (type === METRICS_CONDITION ? toSentence(message) : []));
 }
 
-const ENDS = {
-  silence: "etcd's metrics have not answered for two minutes",
-  'no-listener': 'a pod no longer serves them over plain HTTP',
-};
-
-/** Builds the Event for a guard that has given up the metrics, and has no other way to ask etcd. */
-export function buildMetricsLostEvent({ cluster, guard }: ResolvedGuard, end: keyof typeof ENDS): NewEvent {
+/** Builds the Event for a guard whose pods have lost their listeners for the metrics. */
+export function buildMetricsLostEvent({ cluster, guard }: ResolvedGuard): NewEvent {
   // A guard with credentials does not begin to use the metrics again.
-  const until = guard !== null && hasCredentials(guard) ? '' : 'the metrics answer again, or ';
+  const until = guard !== null && hasCredentials(guard) ? '' : 'all pods serve them again, or ';
   const effect = isInForce(cluster.guard)
     ? "Deletions can't be checked"
     : 'The leader and the quorum are not protected';
@@ -64,6 +59,6 @@ export function buildMetricsLostEvent({ cluster, guard }: ResolvedGuard, end: ke
     type: 'Warning',
     reason: 'MetricsLost',
     action: 'Discovered',
-    message: `EtcdGuard ${cluster.guard.name} no longer checks deletions by the metrics: ${ENDS[end]}. ${effect} until ${until}etcd-guard can log in: see ${CREDENTIALS_LINK}`,
+    message: `EtcdGuard ${cluster.guard.name} no longer checks deletions by the metrics: a pod no longer serves them over plain HTTP. ${effect} until ${until}etcd-guard can log in: see ${CREDENTIALS_LINK}`,
   };
 }

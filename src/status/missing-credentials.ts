@@ -10,7 +10,7 @@ import type { RoundOptions } from '../etcd/types.ts';
 import { buildFalseCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import { isAutoMade } from '../kubernetes/guards/auto-made.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import { findMetricsCondition, haveMetricsListeners } from '../kubernetes/guards/etcd-access.ts';
+import { findMetricsCondition, haveAllListeners } from '../kubernetes/guards/etcd-access.ts';
 import type { AccessChoice } from './access-choice.ts';
 import { describeFailedAnswers } from './cluster-status.ts';
 import { getStoredWorkloadConditions } from './guard-snapshot.ts';
@@ -61,7 +61,7 @@ function isUserMissing({ clientRound }: AccessChoice): boolean {
 }
 
 function describeOutlook({ object, snapshot }: ResolvedGuard): string {
-  const mayUseMetrics = isAutoMade(object.metadata) && haveMetricsListeners(object, snapshot?.livePods ?? []);
+  const mayUseMetrics = snapshot !== null && isAutoMade(object.metadata) && haveAllListeners(snapshot.guard, snapshot.livePods);
   const exception = mayUseMetrics ? " unless etcd's metrics answer" : '';
   return `From 3.4.42, 3.5.28 and 3.6 on, etcd requires them for etcd-guard's checks, so rollouts and drains stop${exception}`;
 }

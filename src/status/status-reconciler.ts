@@ -32,7 +32,6 @@ import { withMode } from './mode.ts';
 import type { ReconcileHook, WriteContext } from './reconcile-hook.ts';
 import { askMembers } from './observation.ts';
 import type { RoundResult } from './cluster-status.ts';
-import type { ActiveMs } from '../concurrency/clock.ts';
 import { WorkQueue, type QueueTiming } from '../concurrency/work-queue.ts';
 import type { IsBusy } from '../concurrency/yield.ts';
 import { buildStatusWrite } from './status-write.ts';
@@ -74,7 +73,6 @@ interface ReconcilerContext extends WriteContext {
   /** True if the injection component is installed. */
   readonly isInjectionInstalled: boolean;
   readonly isBusy?: IsBusy | undefined;
-  readonly activeMs?: ActiveMs;
   readonly hooks: readonly ReconcileHook[];
   readonly recordEvent: RecordEvent;
   readonly onObserved: (guard: NamespacedName, metrics: ClusterMetrics) => void;
@@ -224,14 +222,14 @@ export class StatusReconciler {
   }
 
   #getOrCreateState(key: string): GuardState {
-    const { reader, mode, readMinorVersion, recordEvent, isBusy } = this.#context;
+    const { reader, mode, readMinorVersion, recordEvent } = this.#context;
     const state = this.#states.get(key) ?? {
       changedAt: -Infinity,
       jitter: Math.random(),
       unprotectedPodCount: 0,
       lastWrittenVersion: Promise.resolve(null),
       writtenAt: -Infinity,
-      access: new AccessChooser(reader, isBusy, this.#context.activeMs),
+      access: new AccessChooser(reader),
       password: new PasswordChecker(),
       leftoverEvents: new LeftoverClaimEvents(recordEvent),
       rollouts:
@@ -363,10 +361,8 @@ export class StatusReconciler {
     await this.#writeToPods(resolved, roundResult, state);
   }
 
-  /** An etcd cluster that was stopped or removed loses no protection. */
-  #reportEndOfMetrics({ resolved, end }: AccessChoice): void {
-    if (end === undefined || resolved.cluster.pods.length === 0) return;
-    this.#context.recordEvent(buildMetricsLostEvent(resolved, end));
+  #reportEndOfMetrics({ resolved, hasLostMetrics }: AccessChoice): void {
+    if (hasLostMetrics) this.#context.recordEvent(buildMetricsLostEvent(resolved));
   }
 
   /** While etcd-guard is overloaded, a timeout says nothing about the network. */
@@ -411,7 +407,7 @@ export class StatusReconciler {
   #getDelayMs({ metadata }: KubernetesObject, state: GuardState): number {
     const isWatched = Date.now() < Date.parse(metadata.annotations?.[WATCH_UNTIL_ANNOTATION] ?? '');
     if (isWatched) return MIN_RECONCILE_INTERVAL_MS;
-    const untilCheckMs = Math.min(state.rollouts?.nextCheckInMs ?? Infinity, state.access.nextCheckInMs);
+    const untilCheckMs = state.rollouts?.nextCheckInMs ?? Infinity;
     return Math.min(getReconcileDelayMs(state, this.#states), Math.max(MIN_RECONCILE_INTERVAL_MS, untilCheckMs));
   }
 

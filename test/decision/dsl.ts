@@ -137,8 +137,6 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   unhealthy: 'by metrics: pods whose /health fails; * for all',
   unnamed: 'by metrics: pods whose member the status does not name',
   skipped: 'by metrics: pods that are not asked, because they have timed out earlier in the review',
-  silenceLeft: 'by metrics: for how much longer silence denies',
-  lockedOut: 'by metrics: the guard has seen a quorum with the etcd client',
   message: 'the message is part of what is expected',
 };
 

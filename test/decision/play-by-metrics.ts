@@ -1,11 +1,10 @@
 import { decide } from '../../src/decision/decide.ts';
 import type { MemberId } from '../../src/decision/member-id.ts';
-import { MAX_METRICS_SILENCE_MS } from '../../src/decision/metrics-silence.ts';
 import { NO_CLUSTER_ID, type Situation, type StatusAnswer } from '../../src/decision/situation.ts';
 import type { MemberMetrics } from '../../src/decision/metrics/member-metrics.ts';
 import type { MetricsHints } from '../../src/etcd/types.ts';
 import { BY_METRICS } from '../fakes/access.ts';
-import { buildCluster, getId, parseMillis, Words } from './described-cluster.ts';
+import { buildCluster, getId, Words } from './described-cluster.ts';
 import type { Description } from './dsl.ts';
 import { reviewByMetrics, UNHEALTHY, type ReadPod } from './metrics-review.ts';
 import { report } from './play.ts';
@@ -45,8 +44,6 @@ export async function playByMetrics(description: Description): Promise<string> {
 
 /** Returns the situation with the guard that auto-protect creates without credentials. */
 function toSituation(words: Words, situation: Situation): Situation {
-  const left = words.text('silenceLeft');
-  const remainingSilenceMs = left === null ? MAX_METRICS_SILENCE_MS : parseMillis(left);
   return {
     ...situation,
     guards: situation.guards.map((guard) => ({
@@ -54,7 +51,6 @@ function toSituation(words: Words, situation: Situation): Situation {
       policy: { ...guard.policy, unknown: words.choice('unknown', ['AllowUntilSeen', 'Deny', 'Allow']) },
       access: BY_METRICS,
       lacksSecrets: true,
-      ...(!words.has('lockedOut') && { remainingSilenceMs }),
     })),
     pods: situation.pods.map(({ dataRecord, ...pod }) => ({
       ...pod,

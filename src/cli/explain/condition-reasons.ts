@@ -182,7 +182,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   ],
   MetricsSilent: [
     "deletions can't be checked",
-    "etcd-guard asks this etcd cluster by its metrics, and either no member's metrics answer, or those of a working member don't. After two minutes, it stops protecting the leader and the quorum, unless it has seen a quorum with the etcd client before.",
+    "etcd-guard asks this etcd cluster by its metrics, and either no member's metrics answer, or those of a working member don't. etcd may be down or hang, or the network may block etcd-guard. Meanwhile etcd-guard denies the deletions that it can't check.",
     "Check etcd's pods, and whether a NetworkPolicy or a service mesh blocks etcd-guard: `kubectl get pods,networkpolicies -n NS`.",
   ],
   NotAsked: [

@@ -164,7 +164,7 @@ const OTHER_REASONS: Explanations = {
   ],
   MetricsLost: [
     'pods are no longer checked (Event)',
-    "etcd-guard has stopped asking etcd by its metrics, because they did not answer for two minutes, or because a pod no longer serves them over plain HTTP. Until they answer again, the EtcdGuard keeps only the data. One that has been given credentials waits until those work. If it has seen a quorum with the etcd client before, it denies the deletions that it can't check instead.",
+    "etcd-guard has stopped asking etcd by its metrics, because a pod no longer serves them over plain HTTP. Until all pods do again, the EtcdGuard keeps only the data. One that has been given credentials waits until those work. If it has seen a quorum with the etcd client before, it denies the deletions that it can't check instead.",
     METRICS_STEP,
   ],
   PortUnreachable: [

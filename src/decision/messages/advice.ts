@@ -47,7 +47,7 @@ export interface PodDenial extends DenialParts {
  * message always explains the problem and shows the command that fixes it.
  */
 export function formatPodDenial(context: MessageContext, denial: PodDenial): string {
-  const { offersOverride = false, ...parts } = withSilenceAdvice<PodDenial>(
+  const { offersOverride = false, ...parts } = withSilenceAdvice(
     describeHeldShutdown(context) ?? denial,
     context,
   );

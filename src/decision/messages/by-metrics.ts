@@ -1,29 +1,32 @@
 // The parts of denials that differ if etcd-guard asks etcd by its metrics.
 
 import type { Advice, DenialParts } from '../../text/denial.ts';
-import { usesMetrics } from '../etcd-access.ts';
 import { UNNAMED_LEADER } from '../member-id.ts';
 import { areMetricsSilent } from '../metrics-silence.ts';
-import { hasTooFewVoters, type MessageContext } from '../rule-context.ts';
-import type { Evidence } from '../situation.ts';
-import { formatSilentPodsSuffix } from './format.ts';
+import { hasTooFewVoters, isAskedByMetrics, losesVolume, type MessageContext } from '../rule-context.ts';
+import type { Evidence, PodFacts } from '../situation.ts';
+import { formatGuardName, formatNames, formatSilentPodsSuffix } from './format.ts';
 import { NETWORK_POLICY_LINK } from './network-policy.ts';
 import { MESH_LINK } from './proxy.ts';
 import { formatRepairLink } from './repair-page.ts';
 
 export const CREDENTIALS_LINK = 'docs/protect/auto-protect.md#with-and-without-credentials';
+const BLOCKED_METRICS_LINK = 'docs/protect/auto-protect.md#if-the-metrics-stop-answering';
 
-/** Corrects the advice of a denial that silent metrics have caused. Returns any other denial unchanged. */
-export function withSilenceAdvice<Denial extends DenialParts>(denial: Denial, context: MessageContext): Denial {
-  const { guard, situation } = context;
-  const { answers, pods, obstacle } = situation;
-  if (guard === null || !usesMetrics(guard) || answers === null || obstacle !== null) return denial;
+/** Metrics that don't answer look the same for both causes. */
+export const SILENCE_CAUSES = `Either etcd is down or hangs, or a NetworkPolicy (${NETWORK_POLICY_LINK}) or a service mesh (${MESH_LINK}) blocks etcd-guard`;
+
+/** Corrects the advice of a denial that missing metrics have caused. Returns any other denial unchanged. */
+export function withSilenceAdvice(denial: DenialParts, context: MessageContext): DenialParts & { offersOverride?: boolean } {
+  const { answers, pods, obstacle } = context.situation;
+  if (!isAskedByMetrics(context) || answers === null || obstacle !== null || !lacksAnswers(context)) return denial;
+  const listenerAdvice = findListenerAdvice(pods);
+  if (listenerAdvice !== null) return { ...denial, next: [listenerAdvice], offersOverride: true };
   if (!areMetricsSilent(answers, pods)) return denial;
-  // If any member answers, it is connected to a silent one. So that one works, and needs no repair.
-  const areMembersWorking = [...answers.values()].some(({ kind }) => kind === 'status');
-  const next = areMembersWorking && lacksAnswers(context) ? [buildSilentMetricsAdvice(guard.namespace)] : denial.next;
-  const { remainingSilenceMs } = guard;
-  return { ...denial, next: remainingSilenceMs === undefined ? next : [...next, buildRetryAdvice(remainingSilenceMs)] };
+  // If any member answers, it is connected to a silent one. So that one runs, and may need no repair.
+  const isAnyAnswering = [...answers.values()].some(({ kind }) => kind === 'status');
+  const next = isAnyAnswering ? [buildSilentMetricsAdvice(context.situation.target.namespace)] : denial.next;
+  return { ...denial, next: [...next, ...listLastingAdvice(context)], offersOverride: true };
 }
 
 /** True if the members that answer are too few for the deletion. Otherwise the denial has another cause. */
@@ -31,9 +34,29 @@ function lacksAnswers(context: MessageContext): boolean {
   return context.view?.leader.kind !== 'confirmed' || hasTooFewVoters(context);
 }
 
-function buildRetryAdvice(remainingMs: number): Advice {
+/** Advises on new pods without a listener. They don't end the use of the metrics until they are known as members. */
+function findListenerAdvice(pods: readonly PodFacts[]): Advice | null {
+  const names = pods.flatMap(({ name, lacksMetricsListener }) => (lacksMetricsListener ? name : []));
+  if (names.length === 0) return null;
   return [
-    `or retry in ${Math.max(1, Math.ceil(remainingMs / 1000))} s: once the metrics have not answered for two minutes, etcd-guard stops checking these pods, and allows this even if etcd needs them`,
+    `etcd-guard can't check ${formatNames(names)}, whose spec shows no metrics over plain HTTP. Let all of etcd's pods serve them, or give etcd-guard the credentials: see ${CREDENTIALS_LINK}`,
+  ];
+}
+
+/**
+ * Names the way out for a port that stays blocked, if it would allow this deletion. It has no command, because an outage
+ * of pods without a readiness probe looks the same.
+ */
+function listLastingAdvice(context: MessageContext): readonly Advice[] {
+  const { answers, pods, target } = context.situation;
+  const mayBeBlocked = pods.some(({ name, ready }) => ready && answers?.get(name)?.kind !== 'status');
+  const isUnverifiable = context.view?.leader.kind !== 'confirmed' && context.view?.leader.kind !== 'leaderless';
+  if (!mayBeBlocked || !isUnverifiable || losesVolume(context)) return [];
+  const data = target.data.kind === 'retained' ? '' : ', nor is data in the pods';
+  return [
+    [
+      `only if etcd is healthy and you can't unblock the port, set policy.unknown: Allow in EtcdGuard ${formatGuardName(context)} (${BLOCKED_METRICS_LINK}). The PVCs stay protected, but the leader and the quorum are not while etcd can't be checked${data}`,
+    ],
   ];
 }
 
@@ -49,12 +72,9 @@ export function describeUnnamedLeader(context: MessageContext): string | null {
     : null;
 }
 
-/** Advises on metrics that don't answer. That says nothing about etcd itself. */
+/** Advises on metrics that don't answer. */
 export function buildSilentMetricsAdvice(namespace: string): Advice {
-  return [
-    `check etcd's pods, and whether a NetworkPolicy (${NETWORK_POLICY_LINK}) or a service mesh (${MESH_LINK}) keeps etcd-guard from their metrics`,
-    `kubectl get pods,networkpolicies -n ${namespace}`,
-  ];
+  return [`find the cause. ${SILENCE_CAUSES}`, `kubectl get pods,networkpolicies -n ${namespace}`];
 }
 
 /** Advises on members that all fail /health, which is the only sign of an alarm. Returns null for any other proof. */

@@ -20,8 +20,8 @@ import {
 } from '../api/api.ts';
 import { hasCredentials, hideHostNetworkIps, isAutoMade } from './auto-made.ts';
 import { getEtcdAccess, NO_ACCESS_MESSAGE } from './etcd-access.ts';
-import { getMetricsHints, getRemainingSilenceMs } from './metrics-hints.ts';
-import { findMetricsAddress } from '../members/metrics-listener.ts';
+import { getMetricsHints } from './metrics-hints.ts';
+import { findMetricsAddress, isEtcdWithoutListener, mayRunMember } from '../members/metrics-listener.ts';
 import { ClaimCache } from '../members/claims.ts';
 import { Connections } from '../connections/connections.ts';
 import { readDataAtRisk, type DataRisk } from '../members/data-loss.ts';
@@ -190,9 +190,7 @@ export class ClusterReader {
     // The rules for claims need etcd's cluster id and its exact member list, so they never use the metrics.
     const access = target.claim === undefined ? snapshot.access : withoutMetrics(snapshot.access);
     const decisionGuard = this.#buildGuard(snapshot, access);
-    const connection: ClusterSnapshot['connection'] = usesMetrics(decisionGuard)
-      ? { etcd: this.#context.askByMetrics?.(getMetricsHints(snapshot)) ?? NO_CONNECTION }
-      : snapshot.connection;
+    const connection = usesMetrics(decisionGuard) ? this.#connectToMetrics(snapshot) : snapshot.connection;
     const podsWithUsableIps = withoutReusedIps(
       hideHostNetworkIps(snapshot.object, livePods),
       decisionGuard.membersRunOnNodes,
@@ -253,16 +251,19 @@ export class ClusterReader {
     return { ...resolved, snapshot, cluster: this.buildCluster(snapshot) };
   }
 
+  #connectToMetrics(snapshot: ClusterSnapshot): ClusterSnapshot['connection'] {
+    // A client with etcd's labels must not be taken for the pod of a member that does not answer.
+    const livePods = snapshot.livePods.filter(mayRunMember);
+    return { etcd: this.#context.askByMetrics?.(getMetricsHints({ ...snapshot, livePods })) ?? NO_CONNECTION };
+  }
+
   #buildGuard({ object, guard, readAtMs }: ClusterSnapshot, access: EtcdAccess): Guard {
     const lacksSecrets = isAutoMade(object.metadata) && !hasCredentials(guard) && !this.#context.readsAllSecrets;
-    const allowsAfterSilence = usesMetrics({ access }) && guard.spec.policy.unknown === 'AllowUntilSeen';
-    const remainingSilenceMs = allowsAfterSilence ? getRemainingSilenceMs(guard, readAtMs) : null;
     return {
       ...toDecisionGuard(guard, access),
       podRequirements: toRequirements(guard.spec.selector),
       ...getManagingTool(object),
       ...(lacksSecrets && { lacksSecrets }),
-      ...(remainingSilenceMs !== null && { remainingSilenceMs }),
       ...(wasJustHealthy(guard.status, readAtMs) && { wasJustHealthy: true }),
       ...(guard.status.conditions?.some(({ type }) => type === 'ReplacementFinished') && { isReplacing: true }),
     };
@@ -289,6 +290,7 @@ function toFactsForMetrics(facts: PodFacts, pod: LivePod): PodFacts {
   return {
     ...facts,
     address: findMetricsAddress(pod),
+    ...(isEtcdWithoutListener(pod) && { lacksMetricsListener: true }),
     ...(dataRecord && { dataRecord: { ...dataRecord, clusterId: NO_CLUSTER_ID } }),
   };
 }

@@ -1,12 +1,11 @@
 import { z } from 'zod';
 import { DATA_ONLY_CAUSES, type DataOnlyCause, type EtcdAccess } from '../../decision/etcd-access.ts';
-import { hasController } from '../../pods/pod.ts';
 import { parseJson, toRecord } from '../../text/json.ts';
 import type { ObjectMeta } from '../api/api.ts';
 import type { LivePod } from '../members/live-pod.ts';
-import { findMetricsPort } from '../members/metrics-listener.ts';
+import { findMetricsPort, isEtcdWithoutListener } from '../members/metrics-listener.ts';
 import { DISCOVERED_ANNOTATION, isAutoMade } from './auto-made.ts';
-import { parseGuard, parseGuardStatus, type Condition, type EtcdGuard, type GuardStatus } from './guard-resource.ts';
+import { parseGuard, type Condition, type EtcdGuard, type GuardStatus } from './guard-resource.ts';
 
 /** Why a guard with the access `none` asks no member. It says nothing about the PVCs, of which none may be recorded. */
 export const NO_ACCESS_MESSAGE = "etcd-guard has no connection to this etcd, and can't check it by its metrics";
@@ -39,7 +38,7 @@ export function getEtcdAccess(
     ? { kind: 'none', cause: getDataOnlyCause(object) }
     : { kind: 'client', ...(!guard.hasSeenQuorum && { neverSawQuorum: true }) };
   const hasChosenMetrics = findMetricsCondition(guard.status) !== undefined;
-  return hasChosenMetrics && haveMetricsListeners(object, pods) ? { kind: 'metrics', fallback } : fallback;
+  return hasChosenMetrics && !haveLostListeners(guard, pods) ? { kind: 'metrics', fallback } : fallback;
 }
 
 /** Returns the cause that auto-protect has stored with its mark. */
@@ -52,15 +51,22 @@ export function findMetricsCondition({ conditions = [] }: GuardStatus): Conditio
 }
 
 /**
- * True if each pod shows a metrics listener. Otherwise a rollout that removes the listeners would stop after its first
- * pod. A bare pod that has never run a member needs none, because it may be a client that has etcd's labels.
+ * True if the pods' specs end the use of the metrics. A known member's pod without a listener does, or a rollout that
+ * removes the listeners would stop after its first pod. Any other pod may be a client that has etcd's labels.
  */
-export function haveMetricsListeners(object: GuardObject, pods: readonly LivePod[]): boolean {
-  const hasRunMember = ({ name }: LivePod) =>
-    parseGuardStatus(object).members?.some(({ pod, id }) => pod === name && id !== undefined);
+export function haveLostListeners({ status }: EtcdGuard, pods: readonly LivePod[]): boolean {
+  const isKnownMember = ({ name }: LivePod) => status.members?.some(({ pod, id }) => pod === name && id !== undefined);
   // A pod that is known only from a request has no spec to read.
   const read = pods.filter((pod) => pod.object !== undefined);
-  return read.every((pod) => findMetricsPort(pod) !== null || !(hasController(pod) || hasRunMember(pod)));
+  const withoutListener = read.filter((pod) => findMetricsPort(pod) === null);
+  // After a reinstallation, the status may know none of the pods.
+  const hasNoListener = withoutListener.length === read.length && read.some(isEtcdWithoutListener);
+  return hasNoListener || withoutListener.some(isKnownMember);
+}
+
+/** True if each of etcd's pods shows a listener, which the use of the metrics needs in order to begin. */
+export function haveAllListeners(guard: EtcdGuard, pods: readonly LivePod[]): boolean {
+  return !haveLostListeners(guard, pods) && !pods.some(isEtcdWithoutListener);
 }
 
 /**

@@ -1,9 +1,7 @@
-import { MAX_METRICS_SILENCE_MS } from '../../decision/metrics-silence.ts';
 import type { MetricsHints } from '../../etcd/types.ts';
 import type { ApiGetter } from '../api/api.ts';
 import { readReplicas } from '../members/former-voters.ts';
 import type { LivePod } from '../members/live-pod.ts';
-import { findMetricsCondition } from './etcd-access.ts';
 import { getLastKnownVoters, type EtcdGuard } from './guard-resource.ts';
 
 interface GuardWithPods {
@@ -29,12 +27,4 @@ export function getMetricsHints({ guard, livePods, api, recentPodCount }: GuardW
       return Math.max(livePods.length, wanted);
     },
   };
-}
-
-/** Returns for how much longer the guard's metrics may be silent before it stops using them, or null if it never does. */
-export function getRemainingSilenceMs({ status, hasSeenQuorum }: EtcdGuard, nowMs: number): number | null {
-  if (hasSeenQuorum) return null;
-  const condition = findMetricsCondition(status);
-  const silentMs = condition?.status === 'False' ? nowMs - Date.parse(condition.lastTransitionTime) : 0;
-  return Math.max(0, MAX_METRICS_SILENCE_MS - Math.max(0, silentMs));
 }

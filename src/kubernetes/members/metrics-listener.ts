@@ -6,6 +6,7 @@ import { guessEtcdOptions } from '../../pods/etcd-config/options.ts';
 import { formatAddress } from '../../webhook/server/listen.ts';
 import { getEtcdContainers } from './data-retention.ts';
 import { getMemberPort, type LivePod } from './live-pod.ts';
+import { findMember } from './member.ts';
 
 const PLAIN_URL = /^\s*http:\/\/.*:(?<port>\d{1,5})\/?\s*$/;
 
@@ -28,6 +29,16 @@ export function findMetricsAddress(pod: LivePod): string | null {
   const [host] = pod.podIps;
   const port = findMetricsPort(pod);
   return host === undefined || port === null ? null : formatAddress({ host, port });
+}
+
+/** True if the pod's spec shows an etcd member, and no listener. */
+export function isEtcdWithoutListener(pod: LivePod): boolean {
+  return pod.object !== undefined && findMetricsPort(pod) === null && findMember(pod.object, new Map()) !== null;
+}
+
+/** False for a pod that only has the labels of etcd's pods, such as a client. */
+export function mayRunMember(pod: LivePod): boolean {
+  return pod.object === undefined || findMetricsPort(pod) !== null || isEtcdWithoutListener(pod);
 }
 
 /** The client port comes first, because a NetworkPolicy is likelier to admit it. */

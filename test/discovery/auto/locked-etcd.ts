@@ -52,8 +52,6 @@ export class LockedEtcd {
   gauges: ClusterMetrics | undefined;
   /** True while etcd-guard is overloaded. */
   isBusy = false;
-  /** For how long its event loop has been busy. */
-  activeMs = 0;
   /** Makes further calls to the API server fail. */
   fault: (call: FakeApiCall) => ApiError | null = () => null;
   /** True if a Role lets etcd-guard read the password, as the manifests of `init` do. */
@@ -114,7 +112,6 @@ export class LockedEtcd {
       hooks: [],
       mode: isAuditing ? 'audit' : 'enforce',
       isBusy: () => this.isBusy,
-      activeMs: () => this.activeMs,
       recordEvent,
       onObserved: (_, gauges) => (this.gauges = gauges),
     });

@@ -88,12 +88,12 @@ describe('the metrics stay in use, and the status says that the credentials do n
   });
 });
 
-test('once silence has ended the metrics beside wrong credentials, the Event does not promise their return', async () => {
+test('once a listener is lost beside wrong credentials, the Event does not promise the return of the metrics', async () => {
   const site = await start('3.6');
   applyInit(site);
-  site.metrics.reach = 'refuses';
-  await site.settle(200_000);
-  site.metrics.reach = 'answers';
+  site.requireTls('etcd-2');
+  await site.settle();
+  site.install();
   await site.settle();
   expect([site.access, site.events.find(({ reason }) => reason === 'MetricsLost')?.message]).toEqual([
     'client',
@@ -163,12 +163,10 @@ describe.each(METRICS_VERSIONS)('if authentication is turned on later on etcd %s
     expect([site.access, site.findCondition('Authenticated')]).toEqual(['client', undefined]);
   });
 
-  test('silence never makes it keep only the data, and no denial says that it would', async () => {
+  test('silence denies', async () => {
     const site = await startAndLock();
     site.metrics.reach = 'hangs';
     await site.settle(400_000);
-    const { outcome, message } = await site.delete('etcd-1');
-    expect(outcome).toBe('Unverifiable');
-    expect(message + JSON.stringify(site.status.conditions)).not.toContain('two minutes');
+    expect(await site.tryDeleting('etcd-1')).toEqual(['Unverifiable']);
   });
 });
