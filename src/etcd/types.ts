@@ -11,6 +11,8 @@ export interface MemberEndpoint {
   readonly pod: string;
   /** host:port, or null if the pod has no address yet. The member then counts as silent. */
   readonly address: string | null;
+  /** Further addresses at which the member may serve its metrics. The etcd client ignores them. */
+  readonly otherAddresses?: readonly string[];
   /** The pod's DNS names, if known. The member's certificate may be issued for one of them instead of the address. */
   readonly dnsNames?: readonly string[];
 }

@@ -6,7 +6,10 @@ import { buildParser, type Checked, type Shape } from './shape.ts';
 /* The type and parser for pods. The shapes list the fields that etcd-guard reads (see `Shape` for the notation). */
 
 const keyReference = { name: 'string', key: 'string!' } as const;
-const probe = { exec: { command: ['string'] } } as const;
+const probe = {
+  exec: { command: ['string'] },
+  httpGet: { path: 'string', port: 'unknown', host: 'string', scheme: 'string' },
+} as const;
 const resources = { requests: 'strings', limits: 'strings' } as const;
 
 const container = {

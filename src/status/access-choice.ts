@@ -1,11 +1,10 @@
 import { getQuorumSize, hasQuorum } from '../decision/cluster-view.ts';
-import { isDataOnly, withoutMetrics } from '../decision/etcd-access.ts';
+import { isInForce, withoutMetrics } from '../decision/etcd-access.ts';
 import { lacksUser } from '../decision/messages/rejected-credentials.ts';
 import type { RoundOptions } from '../etcd/types.ts';
 import type { ConditionState } from '../kubernetes/api/metav1.ts';
-import { hasCredentials, isAutoMade } from '../kubernetes/guards/auto-made.ts';
 import type { ClusterReader, ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import { haveAllListeners, haveLostListeners } from '../kubernetes/guards/etcd-access.ts';
+import { haveAllListeners, haveLostListeners, mayBeginWithMetrics } from '../kubernetes/guards/etcd-access.ts';
 import { getLastKnownVoters } from '../kubernetes/guards/guard-resource.ts';
 import type { RoundResult } from './cluster-status.ts';
 import { buildMetricsCondition, getStoredMetricsCondition } from './metrics-condition.ts';
@@ -56,7 +55,8 @@ export class AccessChooser {
     const resolved = this.#reader.withAccess(withClient.resolved, { access, recentPodCount });
     const round = await askMembers(resolved.cluster, undefined, options);
     if (stored === null && !isReadyToProtect({ resolved, round })) return { ...unused, metricsRound: round };
-    return { ...unused, resolved, round, metricsRound: round, condition: buildMetricsCondition(resolved, round) };
+    const condition = buildMetricsCondition(resolved, round, withClient.round);
+    return { ...unused, resolved, round, metricsRound: round, condition };
   }
 
   /** Returns the highest recent number of pods. A replica that has just got the Lease starts from the stored voters. */
@@ -69,10 +69,16 @@ export class AccessChooser {
   }
 }
 
-/** Only an auto-made guard without credentials begins to use the metrics, and only if etcd does not let it in. */
-function mayBegin({ object, guard, access, livePods }: ClusterSnapshot, { answers }: RoundResult): boolean {
-  const isLockedOut = isDataOnly({ access }) || [...answers.values()].some(lacksUser);
-  return isLockedOut && isAutoMade(object.metadata) && !hasCredentials(guard) && haveAllListeners(guard, livePods);
+/**
+ * A guard begins to use the metrics if etcd asks it for a user, or if the client has never seen a quorum and gets no
+ * answer. A port that is blocked later is no reason, because the metrics protect less than the client did.
+ */
+function mayBegin(snapshot: ClusterSnapshot, round: RoundResult): boolean {
+  const { object, guard, livePods } = snapshot;
+  const answers = [...round.answers.values()];
+  const isUnreached = !isInForce(snapshot) && answers.every(({ kind }) => kind !== 'status');
+  const isLockedOut = isUnreached || answers.some(lacksUser);
+  return isLockedOut && mayBeginWithMetrics(object, guard) && haveAllListeners(guard, livePods);
 }
 
 function isClientWorking({ view, answers }: RoundResult): boolean {

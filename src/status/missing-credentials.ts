@@ -61,7 +61,8 @@ function isUserMissing({ clientRound }: AccessChoice): boolean {
 }
 
 function describeOutlook({ object, snapshot }: ResolvedGuard): string {
-  const mayUseMetrics = snapshot !== null && isAutoMade(object.metadata) && haveAllListeners(snapshot.guard, snapshot.livePods);
+  const mayUseMetrics =
+    snapshot !== null && isAutoMade(object.metadata) && haveAllListeners(snapshot.guard, snapshot.livePods);
   const exception = mayUseMetrics ? " unless etcd's metrics answer" : '';
   return `From 3.4.42, 3.5.28 and 3.6 on, etcd requires them for etcd-guard's checks, so rollouts and drains stop${exception}`;
 }
@@ -71,6 +72,8 @@ function buildConditionBesideMetrics(withClient: ResolvedGuard, choice: AccessCh
   if (isUserMissing(choice)) {
     return buildMissingCondition(guard, "So it checks pods by etcd's metrics, and can't check the deletion of a PVC");
   }
+  // Only the client port is out of reach, which the condition for the metrics says.
+  if (guard.login === undefined && guard.usesTls !== true) return null;
   // While etcd has no quorum, the failure of the client says nothing about its settings.
   if (!hasQuorum(choice.round.view)) return getStoredWorkloadConditions(withClient).Authenticated;
   const [cause = failure ?? 'no quorum answers'] = describeFailedAnswers(choice.clientRound.answers);

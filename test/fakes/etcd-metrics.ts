@@ -60,7 +60,9 @@ export class FakeMetrics implements MetricsClient {
     return answers;
   }
 
-  #answer(page: 'metrics' | 'health', { pod, address }: MemberEndpoint): Outcome<MemberMetrics> {
+  #answer(page: 'metrics' | 'health', endpoint: MemberEndpoint): Outcome<MemberMetrics> {
+    const { pod } = endpoint;
+    const address = this.#chooseAddress(endpoint);
     if (address === null) return { ok: false, failure: NO_ADDRESS };
     this.addresses.add(address);
     const reach = this.reachByPod.get(pod) ?? this.reach;
@@ -70,6 +72,10 @@ export class FakeMetrics implements MetricsClient {
     const actual = this.#describe(member);
     const failure = page === 'health' ? this.#checkHealth(actual, reach) : null;
     return failure === null ? { ok: true, value: { ...actual, ...this.reports.get(pod) } } : { ok: false, failure };
+  }
+
+  #chooseAddress({ address, otherAddresses = [] }: MemberEndpoint): string | null {
+    return otherAddresses.find((other) => other.endsWith(`:${this.port}`)) ?? address;
   }
 
   #checkHealth({ hasLeader }: MemberMetrics, reach: MetricsReach): Failure | null {

@@ -1,6 +1,7 @@
 import { buildClusterView } from '../../decision/cluster-view.ts';
-import { usesClient, withoutMetrics } from '../../decision/etcd-access.ts';
+import { isInForce, usesClient, withoutMetrics } from '../../decision/etcd-access.ts';
 import { describeInitInPod, describeLocalInit } from '../../decision/messages/guard-command.ts';
+import type { Guard } from '../../decision/situation.ts';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import { toGuardReference, type ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { ConfigOf } from '../options.ts';
@@ -112,18 +113,21 @@ function listEffectiveGuards(snapshots: readonly GuardSnapshot[], name: string |
   throw new CommandError([message], 4);
 }
 
+function describeMissingClient(guard: Guard): string {
+  const access = withoutMetrics(guard.access);
+  if (access.kind === 'client' && !isInForce({ access }))
+    return `etcd-guard reaches etcd cluster ${toObjectKey(guard)} only by its metrics, so it can't move its leadership. To see why, run \`kubectl describe etcdguard ${guard.name} -n ${guard.namespace}\``;
+  const describeInit =
+    access.kind === 'none' && access.cause === 'NeedsPassword' ? describeInitInPod : describeLocalInit;
+  return `etcd-guard can't log in to etcd cluster ${toObjectKey(guard)}, so it can't move its leadership. To give it the credentials, ${describeInit(guard)}`;
+}
+
 /**
  * Asks etcd and plans the move to a member that has just served a read. Rejects with a CommandError if there is none.
  */
 async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedCluster): Promise<Plan> {
   const { cluster } = selectedCluster;
-  if (!usesClient(cluster.guard)) {
-    const access = withoutMetrics(cluster.guard.access);
-    const describeInit =
-      access.kind === 'none' && access.cause === 'NeedsPassword' ? describeInitInPod : describeLocalInit;
-    const message = `etcd-guard can't log in to etcd cluster ${toObjectKey(cluster.guard)}, so it can't move its leadership. To give it the credentials, ${describeInit(cluster.guard)}`;
-    throw new CommandError([message], 3);
-  }
+  if (!usesClient(cluster.guard)) throw new CommandError([describeMissingClient(cluster.guard)], 3);
   if (cluster.failure === undefined) {
     const answers = await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS);
     const round = { answers, view: buildClusterView(cluster, answers) };

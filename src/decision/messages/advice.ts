@@ -47,10 +47,7 @@ export interface PodDenial extends DenialParts {
  * message always explains the problem and shows the command that fixes it.
  */
 export function formatPodDenial(context: MessageContext, denial: PodDenial): string {
-  const { offersOverride = false, ...parts } = withSilenceAdvice(
-    describeHeldShutdown(context) ?? denial,
-    context,
-  );
+  const { offersOverride = false, ...parts } = withSilenceAdvice(describeHeldShutdown(context) ?? denial, context);
   const breakGlassProblem = describeInactiveBreakGlass(context.situation.target.breakGlass, context.situation.nowMs);
   const lostNode = describeLostNode(context);
   const override = offersOverride || breakGlassProblem !== null ? [buildOverrideAdvice(context)] : [];

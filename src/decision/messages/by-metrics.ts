@@ -17,7 +17,10 @@ const BLOCKED_METRICS_LINK = 'docs/protect/auto-protect.md#if-the-metrics-stop-a
 export const SILENCE_CAUSES = `Either etcd is down or hangs, or a NetworkPolicy (${NETWORK_POLICY_LINK}) or a service mesh (${MESH_LINK}) blocks etcd-guard`;
 
 /** Corrects the advice of a denial that missing metrics have caused. Returns any other denial unchanged. */
-export function withSilenceAdvice(denial: DenialParts, context: MessageContext): DenialParts & { offersOverride?: boolean } {
+export function withSilenceAdvice(
+  denial: DenialParts,
+  context: MessageContext,
+): DenialParts & { offersOverride?: boolean } {
   const { answers, pods, obstacle } = context.situation;
   if (!isAskedByMetrics(context) || answers === null || obstacle !== null || !lacksAnswers(context)) return denial;
   const listenerAdvice = findListenerAdvice(pods);
@@ -52,10 +55,10 @@ function listLastingAdvice(context: MessageContext): readonly Advice[] {
   const mayBeBlocked = pods.some(({ name, ready }) => ready && answers?.get(name)?.kind !== 'status');
   const isUnverifiable = context.view?.leader.kind !== 'confirmed' && context.view?.leader.kind !== 'leaderless';
   if (!mayBeBlocked || !isUnverifiable || losesVolume(context)) return [];
-  const data = target.data.kind === 'retained' ? '' : ', nor is data in the pods';
+  const data = target.data.kind === 'retained' ? '' : ', and so is the data in the pods';
   return [
     [
-      `only if etcd is healthy and you can't unblock the port, set policy.unknown: Allow in EtcdGuard ${formatGuardName(context)} (${BLOCKED_METRICS_LINK}). The PVCs stay protected, but the leader and the quorum are not while etcd can't be checked${data}`,
+      `only if etcd is healthy and you can't unblock the port, set policy.unknown: Allow in EtcdGuard ${formatGuardName(context)} (${BLOCKED_METRICS_LINK}). The PVCs stay protected. While etcd can't be checked, the leader and the quorum are then unprotected${data}`,
     ],
   ];
 }

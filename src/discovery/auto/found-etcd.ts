@@ -4,7 +4,7 @@ import { matchesLabels, type LabelSelector } from '../../kubernetes/guards/label
 import { listCertainClaims } from '../../kubernetes/members/claims.ts';
 import { isReady, toLivePod, getMemberPort } from '../../kubernetes/members/live-pod.ts';
 import { getLabels } from '../../kubernetes/members/member.ts';
-import { findMetricsPort } from '../../kubernetes/members/metrics-listener.ts';
+import { hasMetricsListener } from '../../kubernetes/members/metrics-listener.ts';
 import type { OwnerReference } from '../../objects/metadata.ts';
 import type { Pod } from '../../objects/pod.ts';
 import { buildSelector, excludeHelperPods } from '../clusters.ts';
@@ -67,7 +67,7 @@ export function hasCertainClaims({ pods }: FoundEtcd): boolean {
 
 /** True if a guard could ask each of the etcd's members by its metrics. */
 export function servesMetrics({ pods }: FoundEtcd): boolean {
-  return pods.length > 0 && pods.flatMap((pod) => toLivePod(pod) ?? []).every((pod) => findMetricsPort(pod) !== null);
+  return pods.length > 0 && pods.flatMap((pod) => toLivePod(pod) ?? []).every(hasMetricsListener);
 }
 
 /** Returns the pods, or the template if there are none. */

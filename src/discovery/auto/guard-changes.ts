@@ -146,6 +146,8 @@ async function referencesMissingObject({ namespace, spec }: EtcdGuard, sources: 
  * tests are skipped: in an outage of many etcds, new connections to all of them would slow down reviews.
  */
 function repeatsUnansweredConnection(candidate: MembersSpec, { spec, status }: EtcdGuard, etcd: FoundEtcd): boolean {
+  // The metrics show that this is no outage.
+  if (status.leader !== undefined) return false;
   // With these reasons the members do answer, with an error. Discovery needs that error to try other settings.
   if (status.conditions?.some(({ reason }) => /^NotInForce(TLS|Login|NoQuorum)/.test(reason))) return false;
   const getPorts = ({ port }: MembersSpec) => (port === undefined ? getPodPorts(etcd) : [port]);

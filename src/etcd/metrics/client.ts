@@ -6,9 +6,13 @@ import { shareRounds, type Round } from '../rounds.ts';
 import type { EtcdRequestObserver } from '../types.ts';
 import type { MetricsClient } from './cluster.ts';
 import { HttpConnection, type PageRequest } from './http-connection.ts';
+import { ListenerChooser, MemberListeners } from './listeners.ts';
 import { MetricsParser } from './page.ts';
 
-const NO_ADDRESS: Failure = { kind: 'unreachable', cause: { kind: 'NoAddress' }, connection: 'not-tried' };
+const NO_ADDRESS: Outcome<never> = {
+  ok: false,
+  failure: { kind: 'unreachable', cause: { kind: 'NoAddress' }, connection: 'not-tried' },
+};
 const NOTHING_BEHIND_PROXY: Failure = {
   kind: 'unreachable',
   cause: { kind: 'NothingBehindProxy' },
@@ -29,21 +33,27 @@ const HEALTH: PageRequest<null> = {
 
 /** Creates the client for etcd's monitoring endpoints. It has no credentials, so all clusters can share it. */
 export function createMetricsClient(observer: EtcdRequestObserver, clock: Clock, pool: IdlePool): MetricsClient {
+  const open = (address: string) => new HttpConnection(address, clock, observer);
   const connections = new MemberConnections(clock, pool, {
-    getKey: ({ address }) => address,
-    open: ({ address }) => new HttpConnection(address, clock, observer),
+    getKey: ({ address, otherAddresses = [] }) => [address, ...otherAddresses].join(),
+    open: ({ address, otherAddresses = [] }) => new MemberListeners(open(address), otherAddresses.map(open)),
   });
+  const chooser = new ListenerChooser(clock);
   return {
-    read: shareRounds(connections, clock, readMetrics),
-    readIfHealthy: shareRounds(connections, clock, async (connection, round) => {
-      const health = await connection?.request(HEALTH, round);
-      return health?.ok === false ? health : readMetrics(connection, round);
+    read: shareRounds(connections, clock, async (listeners, round) =>
+      listeners === null ? NO_ADDRESS : chooser.readFromAny(listeners, round, readMetrics),
+    ),
+    // It follows a `read`, which has found the listener.
+    readIfHealthy: shareRounds(connections, clock, async (listeners, round) => {
+      if (listeners === null) return NO_ADDRESS;
+      const connection = chooser.getPreferred(listeners);
+      const health = await connection.request(HEALTH, round);
+      return health.ok ? readMetrics(connection, round) : health;
     }),
   };
 }
 
-async function readMetrics(connection: HttpConnection | null, round: Round): Promise<Outcome<MemberMetrics>> {
-  if (connection === null) return { ok: false, failure: NO_ADDRESS };
+function readMetrics(connection: HttpConnection, round: Round): Promise<Outcome<MemberMetrics>> {
   const parser = new MetricsParser();
   const finish = (status: number): Outcome<MemberMetrics> => {
     if (PROXY_STATUSES.has(status)) return { ok: false, failure: NOTHING_BEHIND_PROXY };

@@ -25,14 +25,14 @@ export interface PageRequest<T> {
 
 /** A persistent plain-HTTP connection to one member. It sends no credentials, follows no redirect and uses no proxy. */
 export class HttpConnection {
-  readonly #address: string;
+  readonly address: string;
   readonly #clock: Clock;
   readonly #observer: EtcdRequestObserver;
   readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: 2 });
 
   /** `address` is IP:port. */
   constructor(address: string, clock: Clock, observer: EtcdRequestObserver) {
-    this.#address = address;
+    this.address = address;
     this.#clock = clock;
     this.#observer = observer;
   }
@@ -48,7 +48,7 @@ export class HttpConnection {
     });
     const outcome = await Promise.race([timedOut, this.#read(page, abort.signal)]);
     const seconds = (this.#clock.now() - startMs) / 1000;
-    this.#observer.observeEtcdRequest(page.method, toOutcomeLabel(outcome), seconds, this.#address);
+    this.#observer.observeEtcdRequest(page.method, toOutcomeLabel(outcome), seconds, this.address);
     return outcome;
   }
 
@@ -69,7 +69,7 @@ export class HttpConnection {
   }
 
   async #send(path: string, signal: AbortSignal, limit: SizeLimit): Promise<IncomingMessage> {
-    const request = get(`http://${this.#address}${path}`, { agent: this.#agent, signal });
+    const request = get(`http://${this.address}${path}`, { agent: this.#agent, signal });
     request.once('socket', (socket) => limit.watch(socket));
     // An error after the headers also ends the response, where it is handled.
     request.on('error', () => undefined);

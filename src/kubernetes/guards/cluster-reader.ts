@@ -3,7 +3,7 @@ import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { GuardSourceError } from '../../webhook/admission/guard-source.ts';
 import type { ClusterView } from '../../decision/cluster-view.ts';
 import { NO_CLUSTER_ID, type Guard, type PodFacts, type Policy } from '../../decision/situation.ts';
-import type { AskByMetrics, ConnectionSettings, EtcdCluster } from '../../etcd/types.ts';
+import type { AskByMetrics, ConnectionSettings, EtcdCluster, MemberEndpoint } from '../../etcd/types.ts';
 import { findManagingTool } from '../../objects/managing-tool.ts';
 import { matchesLabels, formatSelector, toRequirements } from './label-selector.ts';
 import { isJobPod } from '../members/pod-facts.ts';
@@ -21,7 +21,7 @@ import {
 import { hasCredentials, hideHostNetworkIps, isAutoMade } from './auto-made.ts';
 import { getEtcdAccess, NO_ACCESS_MESSAGE } from './etcd-access.ts';
 import { getMetricsHints } from './metrics-hints.ts';
-import { findMetricsAddress, isEtcdWithoutListener, mayRunMember } from '../members/metrics-listener.ts';
+import { isEtcdWithoutListener, listMetricsAddresses, mayRunMember } from '../members/metrics-listener.ts';
 import { ClaimCache } from '../members/claims.ts';
 import { Connections } from '../connections/connections.ts';
 import { readDataAtRisk, type DataRisk } from '../members/data-loss.ts';
@@ -196,7 +196,7 @@ export class ClusterReader {
       decisionGuard.membersRunOnNodes,
     );
     const records = parseVolumeRecords(snapshot.object);
-    const pods = podsWithUsableIps.map((pod) => {
+    const members = podsWithUsableIps.map((pod) => {
       const dataRecord = findPodRecord(records, pod, getMemberPort(guard.spec, pod));
       const facts = {
         ...getPodFacts(pod, guard.spec),
@@ -204,8 +204,10 @@ export class ClusterReader {
         ...(isExpectedBack(pod, readAtMs) && { isExpectedBack: true as const }),
         ...(dataRecord !== null && { dataRecord }),
       };
-      return usesMetrics(decisionGuard) ? toFactsForMetrics(facts, pod) : facts;
+      if (usesMetrics(decisionGuard)) return toPodByMetrics(facts, pod);
+      return { facts, endpoint: { pod: pod.name, address: facts.address, dnsNames: pod.dnsNames } };
     });
+    const pods = members.map(({ facts }) => facts);
     return {
       guard: decisionGuard,
       uid: guard.uid,
@@ -218,11 +220,7 @@ export class ClusterReader {
       },
       ...getFormerVoters(guard, livePods, this.api),
       readStatefulSets: (timeoutMs) => readStatefulSetStates(livePods, this.api, timeoutMs),
-      endpoints: pods.map(({ name, address }, index) => ({
-        pod: name,
-        address,
-        dnsNames: podsWithUsableIps[index]?.dnsNames ?? [],
-      })),
+      endpoints: members.map(({ endpoint }) => endpoint),
       ...(connection.failure === undefined
         ? {
             etcd: withStoppedMemberExplanations(connection.etcd, explainStoppedMembers(livePods, guard.spec, readAtMs)),
@@ -284,14 +282,22 @@ export class ClusterReader {
   }
 }
 
-/** Metrics have no cluster id, so only the raft index of a record can be compared with them. */
-function toFactsForMetrics(facts: PodFacts, pod: LivePod): PodFacts {
+/** Returns a pod's facts and endpoint for a guard that uses the metrics. */
+function toPodByMetrics(
+  facts: PodFacts,
+  pod: LivePod,
+): { readonly facts: PodFacts; readonly endpoint: MemberEndpoint } {
   const { dataRecord } = facts;
+  const [address = null, ...otherAddresses] = listMetricsAddresses(pod);
   return {
-    ...facts,
-    address: findMetricsAddress(pod),
-    ...(isEtcdWithoutListener(pod) && { lacksMetricsListener: true }),
-    ...(dataRecord && { dataRecord: { ...dataRecord, clusterId: NO_CLUSTER_ID } }),
+    facts: {
+      ...facts,
+      address,
+      ...(address === null && isEtcdWithoutListener(pod) && { lacksMetricsListener: true }),
+      // Metrics have no cluster id, so only the raft index of a record can be compared with them.
+      ...(dataRecord && { dataRecord: { ...dataRecord, clusterId: NO_CLUSTER_ID } }),
+    },
+    endpoint: { pod: pod.name, address, otherAddresses },
   };
 }
 

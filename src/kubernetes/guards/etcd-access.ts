@@ -3,8 +3,8 @@ import { DATA_ONLY_CAUSES, type DataOnlyCause, type EtcdAccess } from '../../dec
 import { parseJson, toRecord } from '../../text/json.ts';
 import type { ObjectMeta } from '../api/api.ts';
 import type { LivePod } from '../members/live-pod.ts';
-import { findMetricsPort, isEtcdWithoutListener } from '../members/metrics-listener.ts';
-import { DISCOVERED_ANNOTATION, isAutoMade } from './auto-made.ts';
+import { hasMetricsListener, isEtcdWithoutListener } from '../members/metrics-listener.ts';
+import { DISCOVERED_ANNOTATION, hasCredentials, isAutoMade } from './auto-made.ts';
 import { parseGuard, type Condition, type EtcdGuard, type GuardStatus } from './guard-resource.ts';
 
 /** Why a guard with the access `none` asks no member. It says nothing about the PVCs, of which none may be recorded. */
@@ -58,7 +58,7 @@ export function haveLostListeners({ status }: EtcdGuard, pods: readonly LivePod[
   const isKnownMember = ({ name }: LivePod) => status.members?.some(({ pod, id }) => pod === name && id !== undefined);
   // A pod that is known only from a request has no spec to read.
   const read = pods.filter((pod) => pod.object !== undefined);
-  const withoutListener = read.filter((pod) => findMetricsPort(pod) === null);
+  const withoutListener = read.filter((pod) => !hasMetricsListener(pod));
   // After a reinstallation, the status may know none of the pods.
   const hasNoListener = withoutListener.length === read.length && read.some(isEtcdWithoutListener);
   return hasNoListener || withoutListener.some(isKnownMember);
@@ -67,6 +67,11 @@ export function haveLostListeners({ status }: EtcdGuard, pods: readonly LivePod[
 /** True if each of etcd's pods shows a listener, which the use of the metrics needs in order to begin. */
 export function haveAllListeners(guard: EtcdGuard, pods: readonly LivePod[]): boolean {
   return !haveLostListeners(guard, pods) && !pods.some(isEtcdWithoutListener);
+}
+
+/** True for the guards that can begin to use the metrics. Credentials that have worked before are to be repaired. */
+export function mayBeginWithMetrics(object: GuardObject, guard: EtcdGuard): boolean {
+  return isAutoMade(object.metadata) && !(guard.hasSeenQuorum && hasCredentials(guard));
 }
 
 /**

@@ -12,7 +12,8 @@ export const ALLOWED = 'allowed';
 export const PROTECTED = /Reason: DeletionProtected/;
 export const BARRIERS = ['a password', 'client certificates', 'a blocked port'] as const;
 
-export interface Setup extends ChartValues, Pick<HelmEtcdOptions, 'hasNodePerPod' | 'hasFirewall'> {
+export interface Setup
+  extends ChartValues, Pick<HelmEtcdOptions, 'hasNodePerPod' | 'hasFirewall' | 'isClientPortBlocked'> {
   readonly barrier: Barrier;
   /** The namespace also has an etcd cluster with full protection, so the webhooks are called. */
   readonly hasNeighbour?: boolean;

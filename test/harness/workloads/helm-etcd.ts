@@ -50,6 +50,8 @@ export interface HelmEtcdOptions extends ChartValues, Pick<PodProcessesOptions, 
   readonly hasNodePerPod?: boolean;
   /** `blockPort` can be used, although the ports are open at first. */
   readonly hasFirewall?: boolean;
+  /** The firewall blocks the client port at first, and no other. */
+  readonly isClientPortBlocked?: boolean;
 }
 
 /**
@@ -94,7 +96,7 @@ export class HelmEtcd {
     const etcd = new HelmEtcd(api, options, await createTemporaryDirectory('helm-etcd'));
     if (hasTls(etcd.barrier)) await etcd.#issueCertificate();
     if (etcd.barrier === 'a blocked port') await etcd.blockPort();
-    else if (options.hasFirewall) await etcd.openPort();
+    else if (options.hasFirewall) await etcd.#setFirewall(options.isClientPortBlocked ? [CLIENT_PORT] : []);
     const run = (pod: KubeObject) => etcd.#run(pod);
     etcd.#nodes = options.hasNodePerPod
       ? startNodePerPod({ api, podsPath: etcd.#podsPath, getNodeName: (pod) => etcd.getNodeName(pod), run })
@@ -230,12 +232,12 @@ export class HelmEtcd {
 
   /** Lets etcd-guard's connections through. Needs a firewall, or the barrier `a blocked port`. */
   async openPort(): Promise<void> {
-    await this.#setFirewall((pod, port) => startAlias(this.#getPodIp(pod), `${this.getHost(pod)}:${port}`));
+    await this.#setFirewall([]);
   }
 
   /** Drops etcd-guard's connections, as a NetworkPolicy does. */
   async blockPort(): Promise<void> {
-    await this.#setFirewall((pod, port) => startSilentListener(this.#getPodIp(pod), port));
+    await this.#setFirewall([CLIENT_PORT, METRICS_PORT]);
   }
 
   getNodeName(pod: string): string {
@@ -305,10 +307,16 @@ export class HelmEtcd {
     return this.getHost(hasFirewall ? `firewall of ${pod}` : pod);
   }
 
-  async #setFirewall(listen: (pod: string, port: number) => Promise<Listener>): Promise<void> {
+  async #setFirewall(blockedPorts: readonly number[]): Promise<void> {
     await this.#removeFirewall();
     for (const pod of this.pods) {
-      for (const port of [CLIENT_PORT, METRICS_PORT]) this.#firewall.push(await listen(pod, port));
+      const ip = this.#getPodIp(pod);
+      for (const port of [CLIENT_PORT, METRICS_PORT]) {
+        const isBlocked = blockedPorts.includes(port);
+        this.#firewall.push(
+          await (isBlocked ? startSilentListener(ip, port) : startAlias(ip, `${this.getHost(pod)}:${port}`)),
+        );
+      }
     }
   }
 

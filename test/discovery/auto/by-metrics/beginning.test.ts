@@ -9,7 +9,7 @@ import { METRICS_VERSIONS } from '../../../fakes/etcd-metrics.ts';
 import { guardObject, namespaceObject, podObject } from '../../../fakes/kubernetes-objects.ts';
 import { PODS } from '../../../faults/guarded-stateful-set.ts';
 import { controlledBy, headlessService, memberPod } from '../../operator-objects.ts';
-import { DATA_DIR, LISTENS, PROTECT } from '../locked-etcd.ts';
+import { DATA_DIR, LISTENS, PROTECT, type Settings } from '../locked-etcd.ts';
 import { finish, SecuredEtcd, start } from './secured-etcd.ts';
 
 const TLS = '--listen-client-urls=https://0.0.0.0:2379';
@@ -17,6 +17,7 @@ const METRICS_URL = '--listen-metrics-urls=http://0.0.0.0:2381';
 const PEERS = `--initial-cluster=${PODS.map((pod) => `${pod}=http://${pod}:2380`).join()}`;
 const CLIENT_PORT = { name: 'client', containerPort: 2379 };
 const METRICS_PORT = { name: 'metrics', containerPort: 2381 };
+const PROBE = { httpGet: { path: '/health?exclude=NOSPACE', port: 2378 } };
 const PROTECTED = ['LeaderProtected', 'allowed', 'allowed'];
 
 const withFlags = (...flags: readonly string[]) => ({ args: [...flags, DATA_DIR, PEERS] });
@@ -43,6 +44,17 @@ describe('the listener', () => {
       { ...withFlags(TLS), ports: [CLIENT_PORT, METRICS_PORT] },
       2381,
     ],
+    ['a metrics URL, if the client port does not answer', withFlags(METRICS_URL, LISTENS), 2381],
+    ['the port of a plain probe, if the flags show none', { ...withFlags(TLS), livenessProbe: PROBE }, 2378],
+    [
+      'the port that a probe names',
+      {
+        ...withFlags(TLS),
+        ports: [CLIENT_PORT, { name: 'probes', containerPort: 2378 }],
+        readinessProbe: { httpGet: { path: '/readyz', port: 'probes', scheme: 'HTTP' } },
+      },
+      2378,
+    ],
   ])('is %s', async (_, container, port) => {
     const site = new SecuredEtcd('3.6', { container });
     site.metrics.port = port;
@@ -54,6 +66,12 @@ describe('the listener', () => {
   test.each<[string, Json]>([
     ['only TLS', withFlags(TLS, '--listen-metrics-urls=https://0.0.0.0:2381')],
     ['only loopback', withFlags(TLS, '--listen-metrics-urls=http://localhost:2381')],
+    ['a probe with TLS', { ...withFlags(TLS), livenessProbe: { httpGet: { ...PROBE.httpGet, scheme: 'HTTPS' } } }],
+    ['a probe of another host', { ...withFlags(TLS), livenessProbe: { httpGet: { ...PROBE.httpGet, host: 'lb' } } }],
+    [
+      'a probe that a service mesh has redirected',
+      { ...withFlags(TLS), livenessProbe: { httpGet: { path: '/app-health/etcd/livez', port: 15_020 } } },
+    ],
     [
       'TLS on the port named metrics',
       { ...withFlags(TLS, '--listen-metrics-urls=https://0.0.0.0:2381'), ports: [CLIENT_PORT, METRICS_PORT] },
@@ -88,6 +106,29 @@ describe('the listener', () => {
     expect([site.access, site.label, site.metrics.addresses.size]).toEqual(['none', undefined, 3]);
   });
 
+  test('is found, and an EtcdGuard is created, if a launcher hides all flags and only a probe names it', async () => {
+    const ports = [CLIENT_PORT, { name: 'peer', containerPort: 2380 }];
+    const container = { command: ['/opt/bin/launcher'], args: [], env: [], ports, livenessProbe: PROBE };
+    const site = new SecuredEtcd('3.5', { container });
+    site.metrics.port = 2378;
+    site.etcd.failure = { kind: 'ConnectionReset' };
+    for (const member of site.etcd.members) member.reach = 'forbids';
+    await site.settle();
+    expect(await site.tryDeleting(...PODS)).toEqual(PROTECTED);
+    site.crash(...PODS);
+    await site.settle(200_000);
+    expect(await site.tryDeleting('etcd-1')).toEqual(['Unverifiable']);
+  });
+
+  test("of a probe begins no protection if a wrapper's own page answers there", async () => {
+    const readinessProbe = { httpGet: { path: '/readyz', port: 9095 } };
+    const site = new SecuredEtcd('3.6', { container: { ...withFlags(TLS), readinessProbe } });
+    site.metrics.reach = 'servesOtherPage';
+    await site.settle();
+    expect([site.access, site.label, site.describeRecords()]).toEqual(['none', undefined, '0 kept, 1 kept, 2 kept']);
+    expect(await site.tryDeleting(...PODS)).toEqual(PODS.map(() => 'allowed'));
+  });
+
   test("is never a sidecar's port", async () => {
     const site = new SecuredEtcd('3.6', { container: withFlags(TLS) });
     addSidecar(site, { name: 'exporter', ports: [METRICS_PORT] });
@@ -117,6 +158,46 @@ describe('the listener', () => {
     await site.settle();
     expect(await site.tryDeleting(...PODS)).toEqual(PROTECTED);
     expect([...site.metrics.addresses]).toEqual(['[fd00::a0]:2379', '[fd00::a1]:2379', '[fd00::a2]:2379']);
+  });
+});
+
+describe.each<[string, Json, Settings]>([
+  ['without a login', { env: [] }, {}],
+  ['with a password that auto-protect may read', {}, { readsAllSecrets: true }],
+])('an etcd cluster %s, whose metrics have a port of their own,', (_, container, settings) => {
+  function install(): SecuredEtcd {
+    const site = new SecuredEtcd('3.5', { container: { ...withFlags(LISTENS, METRICS_URL), ...container } }, settings);
+    site.metrics.port = 2381;
+    return site;
+  }
+
+  function setClientReach({ etcd }: SecuredEtcd, reach: 'hangs' | 'answers'): void {
+    for (const member of etcd.members) member.reach = reach;
+  }
+
+  test('is protected through that port while the client port has always been blocked, and then by the client', async () => {
+    const site = install();
+    setClientReach(site, 'hangs');
+    await site.settle();
+    expect([site.access, await site.tryDeleting(...PODS)]).toEqual(['metrics', PROTECTED]);
+    expect([site.describeRecords(), site.findings]).toMatchObject([
+      '0 kept, 1 kept, 2 kept',
+      [{ reason: 'AutoProtected' }],
+    ]);
+    expect(site.findCondition('MetricsReachable')?.message).toContain("can't reach the client port");
+    expect(site.findCondition('Authenticated')?.reason).toBe('env' in container ? undefined : 'CredentialsFailing');
+    setClientReach(site, 'answers');
+    await site.settle();
+    expect([site.access, site.describeRecords()]).toEqual(['client', '0 answered, 1 answered, 2 answered']);
+  });
+
+  test('does not change to the metrics if the client port is blocked after the client has seen a quorum', async () => {
+    const site = install();
+    await site.settle();
+    setClientReach(site, 'hangs');
+    await site.settle(200_000);
+    expect([site.access, site.metrics.addresses.size]).toEqual(['client', 0]);
+    expect(await site.tryDeleting('etcd-1')).toEqual(['Unverifiable']);
   });
 });
 
