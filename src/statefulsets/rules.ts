@@ -71,11 +71,18 @@ function evaluateHealth(shrink: ShrinkForRules, observation: ObservationForRules
     return { kind: 'allow', reason: 'NotRunningHere' };
   }
   if (failure !== null || !hasQuorum(view)) {
+    if (followsMemberRemoval(shrink, observation)) return { kind: 'allow', reason: 'NotAMember' };
     const isAllowed = canAllowUnverified(shrink, observation) || risksOnlyDowntime(shrink, observation);
     return { kind: isAllowed ? 'allow' : 'deny', reason: 'Unverifiable' };
   }
   if (lastCopyRisk !== undefined) return { kind: 'deny', reason: 'Unverifiable', lastCopyRisk };
   return evaluateVoters(shrink, getVotersInPods(removedPods, view), view);
+}
+
+/** True if a scale-down keeps the PVCs, and deletes only pods whose members seem to have been removed from etcd. */
+function followsMemberRemoval({ operation, deletesClaims }: ShrinkForRules, observation: ObservationForRules): boolean {
+  const { failure, seemRemoved = false } = observation;
+  return operation === 'scale' && deletesClaims !== true && failure === null && seemRemoved;
 }
 
 /** Decides by the number of healthy voters that would remain. */

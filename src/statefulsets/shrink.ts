@@ -62,6 +62,8 @@ export interface ObservationForRules {
   readonly isTransient?: boolean;
   /** True if the pods form several clusters, and each removed pod answers or is already terminating. */
   readonly areInSeveralClusters?: boolean;
+  /** True if etcd has ended in each removed pod, and the other members don't seem to need those members. */
+  readonly seemRemoved?: boolean;
 }
 
 /** An observation with the facts that only messages use. */

@@ -40,6 +40,7 @@ import { hasNothingEverRun } from '../pods/never-started.ts';
 import { isFinished } from '../pods/pod.ts';
 import type { AddOnContext } from '../serve/add-on.ts';
 import { metricDescriptions } from './metrics.ts';
+import { haveEnded, seemRemoved } from './removed-members.ts';
 import {
   getStatefulSetFacts,
   parseShrinkRequests,
@@ -246,15 +247,17 @@ function buildShrinkReview(
 ): ReviewKind<StatefulSetSnapshot, Evidence, ObjectVerdict | null> {
   return {
     dryRun: request.dryRun,
+    queriesAllMembersAfterReread: true,
     read: async () => (await read()) ?? { clusters: [] },
     buildSituation: (_snapshot, evidence) => evidence,
     decide(evidence, snapshot) {
       if (!('facts' in snapshot) || runsNoEtcd(snapshot)) return { kind: 'conclude', result: null };
       if (request.operation === 'recreate' && snapshot.removedPods?.size === 0)
         return { kind: 'conclude', result: null };
-      const verdict = decideShrink(request, snapshot, evidence);
+      const mayWait = request.operation === 'scale' && mayAwaitElection(snapshot, evidence, deadline);
+      const verdict = decideShrink(request, snapshot, evidence, !mayWait);
       if (verdict === null) return { kind: 'ask' };
-      if (verdict.kind === 'deny' && request.operation === 'scale' && mayAwaitElection(evidence, deadline))
+      if (verdict.kind === 'deny' && mayWait)
         return { kind: 'custom', run: () => sleep(ELECTION_POLL_MS).then(() => 'reread' as const) };
       const { clusters } = snapshot;
       return {
@@ -268,13 +271,17 @@ function buildShrinkReview(
 const ELECTION_POLL_MS = 500;
 
 /**
- * True if members answer by their metrics without a confirmed leader, and there is time for two more rounds. A chart's
- * hook removes members just before the scale-down. If one of them was the leader, Helm would not retry after a denial.
+ * True if no leader is confirmed, another round may show one, and there is time for two more rounds. A chart's hook may
+ * have just removed the leader, or the only member that is left may have been too slow to answer.
  */
-function mayAwaitElection(evidence: Evidence, deadline: Deadline): boolean {
+function mayAwaitElection({ removedPods }: GuardedStatefulSet, evidence: Evidence, deadline: Deadline): boolean {
+  const { answers, obstacle } = evidence;
   const view = getClusterView(evidence);
+  if (view === null || answers === null || hasQuorum(view) || obstacle !== null) return false;
+  const hasTimeout = [...answers.values()].some((answer) => answer.kind === 'silent' && answer.timedOut);
+  const isSurvivorSlow = hasTimeout && removedPods !== null && haveEnded(removedPods, answers);
   const hasTime = deadline.remainingMs() > ELECTION_POLL_MS + 2 * deadline.memberTimeoutMs;
-  return view?.fromMetrics !== undefined && !hasQuorum(view) && evidence.obstacle === null && hasTime;
+  return (view.fromMetrics !== undefined || isSurvivorSlow) && hasTime;
 }
 
 /** Returns the verdict, or null if etcd's members have to be queried first. */
@@ -282,6 +289,7 @@ function decideShrink(
   request: ShrinkRequest,
   statefulSet: GuardedStatefulSet,
   evidence: Evidence,
+  isLastRound: boolean,
 ): ShrinkVerdict | null {
   const { clusters, removedPods: removedNames, facts: _facts, deletesClaims, ...effects } = statefulSet;
   const { obstacle } = evidence;
@@ -305,6 +313,7 @@ function decideShrink(
     areInSeveralClusters:
       view.memberListState === 'conflicting' &&
       removedPods.every(({ name, terminating }) => terminating || answers.get(name)?.kind === 'status'),
+    seemRemoved: removedNames !== null && seemRemoved(removedNames, answers, isLastRound),
     hasUnreadClaim: evidence.pods.some(({ isClaimUnread }) => isClaimUnread),
     lostNodeRepair: findLostNodeRepair(evidence, view),
     lastCopyRisk: deletesClaims ? findLastCopyRisk(removedPods, view, answers) : undefined,

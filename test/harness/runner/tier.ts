@@ -50,6 +50,7 @@ const NIGHTLY_FILES = new Set(
     'e2e/by-metrics/credentials',
     'e2e/by-metrics/members',
     'e2e/by-metrics/operations',
+    'e2e/by-metrics/shrink',
     'e2e/by-metrics/silence',
     // They take minutes, and e2e/data-only/accidents covers the protection itself.
     'e2e/data-only/found-later',

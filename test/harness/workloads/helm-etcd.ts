@@ -77,6 +77,7 @@ export class HelmEtcd {
   #needsLogin = false;
   readonly #running = new Set<string>();
   #fewestRunning = 0;
+  #exitsAreShown: Promise<unknown> = Promise.resolve();
 
   private constructor(api: KubeApiserver, options: HelmEtcdOptions, directory: TemporaryDirectory) {
     this.name = options.name ?? 'etcd';
@@ -109,6 +110,12 @@ export class HelmEtcd {
 
   /** Installs or upgrades the release with these changes to its last values, and waits for the rollout. */
   async install(changes: Partial<ChartValues> = {}): Promise<void> {
+    await this.runHelmUpgrade(changes);
+    await this.awaitRollout();
+  }
+
+  /** Like `install`, but does not wait for the rollout. */
+  async runHelmUpgrade(changes: Partial<ChartValues>): Promise<void> {
     this.#values = { ...this.#values, ...changes };
     const { name, barrier } = this;
     const nodeName = this.#options.hasNodePerPod ? undefined : this.nodeName;
@@ -118,7 +125,6 @@ export class HelmEtcd {
     await writeFile(join(chart, 'Chart.yaml'), stringify({ apiVersion: 'v2', name: 'etcd', version: '1.0.0' }));
     await writeFile(join(chart, 'templates/all.yaml'), objects.map((object) => stringify(object)).join('---\n'));
     await this.#helm('upgrade', '--install', name, chart);
-    await this.awaitRollout();
   }
 
   /** Runs `helm uninstall`, and by default waits until the pods are gone. */
@@ -204,6 +210,13 @@ export class HelmEtcd {
     this.#fewestRunning = this.#running.size;
     await work();
     return this.#fewestRunning;
+  }
+
+  /** Runs the work. Meanwhile a container whose etcd ends shows as running, as it does once a kubelet has restarted it. */
+  async hideExits(work: () => Promise<unknown>): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#exitsAreShown = promise;
+    await work().finally(resolve);
   }
 
   async addMember(pod: string, { isLearner = false } = {}): Promise<void> {
@@ -348,7 +361,8 @@ export class HelmEtcd {
       this.#markStopped(name);
       return running.stop(graceMs);
     };
-    return { ...running, stop, podIP: this.#getPodIp(name) };
+    const exit = running.process.exit.finally(() => this.#exitsAreShown);
+    return { ...running, exit, stop, podIP: this.#getPodIp(name) };
   }
 
   #listPods(): Promise<readonly KubeObject[]> {

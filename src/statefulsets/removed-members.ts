@@ -1,0 +1,37 @@
+// A chart's hook removes members just before Helm scales down, and Helm does not retry after a denial. The removed
+// members exit, but their containers restart, so their pods may not show that.
+
+import type { Cause } from '../decision/cause.ts';
+import { getQuorumSize } from '../decision/cluster-view.ts';
+import { findCause, type Answer, type StatusAnswer } from '../decision/situation.ts';
+
+/** The causes that show that no process listens. A member that times out may still vote. */
+const CLOSED_PORT: ReadonlySet<Cause['kind'] | undefined> = new Set(['ConnectionRefused', 'NothingBehindProxy']);
+
+type Answers = ReadonlyMap<string, Answer>;
+
+/** True if the scale-down removes pods, and etcd has ended in each of them. */
+export function haveEnded(removedPods: ReadonlySet<string>, answers: Answers): boolean {
+  const hasEnded = (answer: Answer | undefined) =>
+    (answer?.kind === 'silent' && answer.isStopped === true) || CLOSED_PORT.has(findCause(answer)?.kind);
+  return removedPods.size > 0 && [...removedPods].every((pod) => hasEnded(answers.get(pod)));
+}
+
+/**
+ * True if the pods' members have ended, and the others don't need them. Otherwise they may have crashed and cost etcd
+ * its quorum, which a scale-down would keep them from restoring.
+ */
+export function seemRemoved(removedPods: ReadonlySet<string>, answers: Answers, isLastRound: boolean): boolean {
+  const staying = [...answers.values()].filter((answer) => answer.kind === 'status');
+  if (!haveEnded(removedPods, answers) || staying.length === 0) return false;
+  if (!staying.every(({ fromMetrics }) => fromMetrics?.isListEstimated)) return staying.every(listsOnly(staying));
+  if (new Set(staying.map(({ id }) => id)).size >= getQuorumSize(answers.size)) return true;
+  // An estimated list can't tell: a member may count a removed peer as connected until it restarts. A follower of a
+  // crashed leader has a leader too, but only until its election timeout.
+  return staying.some(({ id, leader }) => leader === id || (isLastRound && leader !== null));
+}
+
+function listsOnly(members: readonly StatusAnswer[]) {
+  return ({ memberList }: StatusAnswer): boolean =>
+    memberList?.every((listed) => members.some(({ id }) => id === listed.id)) === true;
+}
