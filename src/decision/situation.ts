@@ -430,8 +430,14 @@ export type Obstacle =
 export type HandOffState =
   | { readonly kind: 'not-attempted' }
   | { readonly kind: 'moved' }
-  /** `isUnsupported` is true if etcd has no MoveLeader, so that no later attempt can succeed. */
-  | { readonly kind: 'failed'; readonly cause: string; readonly isUnsupported?: boolean };
+  | {
+      readonly kind: 'failed';
+      readonly cause: string;
+      /** True if etcd has no MoveLeader, so that no later attempt can succeed. */
+      readonly isUnsupported?: boolean;
+      /** True if the leader has let MoveLeader time out. */
+      readonly isUnanswered?: boolean;
+    };
 
 /** Everything that a verdict may depend on. */
 export interface SituationForRules {

@@ -127,7 +127,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
     'pods whose proof fails: unserved, noStatus, leaderless, renamed, otherCluster, late, or a member that they name',
   outOfTime: 'time runs out: now, or after the answers',
   ledger: 'the reservation can not be written, with a cause',
-  move: 'the hand-off: fails (with a cause), unconfirmed, leaderless, or unclear (nobody answers after it)',
+  move: 'the hand-off: fails (with a cause), hangs, unconfirmed, leaderless, or unclear (nobody answers after it)',
   metrics: 'etcd is asked by its metrics, whose member list is exact or estimated',
   connected: 'by metrics: members that work, although their pods are silent or missing',
   disconnected: 'by metrics: members that answer, and are connected to no peer',

@@ -665,7 +665,7 @@ function isCandidate(o: ObservedSituation, id: MemberId): boolean {
 
 function judgeLeader(o: ObservedSituation, id: MemberId, after: After, alone: boolean): Core {
   const refusal: Core = { kind: 'deny', reason: 'LeaderProtected', member: id };
-  if (!canHandOff(o, id, alone)) return askDoubtful(o, after) ?? refusal;
+  if (!canHandOff(o, id, alone)) return askForAdvice(o, after) ?? refusal;
   const step = askLaggards(o, after);
   if (step !== null) return step;
   if (mustRefuse(o, after) || after.members.length === 0) return refusal;
@@ -681,13 +681,11 @@ function handOverIfProven(o: ObservedSituation, id: MemberId, after: After): Cor
 }
 
 /** Clause "Members in doubt": before the leader is refused. */
-function askDoubtful(o: ObservedSituation, after: After): Core | null {
-  const isInDoubt = (id: MemberId): boolean =>
-    o.s.pods.some((pod) => pod.unready === true && listClaimedIds(o, pod).includes(id)) ||
-    o.heard.some(({ status }) => status.id === id && status.clusterId === o.clusterId && getLag(o, status) > 0n);
+function askForAdvice(o: ObservedSituation, after: After): Core | null {
+  const { name } = o.s.target;
   const mayBeEnough = after.members.length + after.laggards.length >= after.quorum;
-  const hasDoubt = o.guard.access.kind === 'metrics' || after.members.some(isInDoubt);
-  return mayBeEnough && hasDoubt ? askForProof(o, after) : null;
+  const step = mayBeEnough && getStatus(o, name) !== null ? askForProof(o, after) : null;
+  return step?.kind === 'prove' ? { ...step, pods: [...step.pods, name] } : null;
 }
 
 function canHandOff(o: ObservedSituation, id: MemberId, alone: boolean): boolean {

@@ -91,6 +91,10 @@ function handOff(decision: Extract<Decision, { kind: 'handOff' }>, turn: Turn): 
     const state = { kind: 'failed', cause: move.value ?? 'etcdserver: request timed out' } as const;
     return { situation: { ...situation, handOff: state }, leader };
   }
+  if (move?.name === 'hangs') {
+    const state = { kind: 'failed', cause: 'no answer within 2.0 s', isUnanswered: true } as const;
+    return { situation: { ...situation, handOff: state }, leader };
+  }
   const leads = getLeaderAfter(move?.name, { before: leader, to: to.id });
   const own = { pod: from.pod, isForTarget: true, ageMs: 0, reason, handOffTo: to.id };
   steps.push('asked');

@@ -21,6 +21,7 @@ import { buildReplaceAdvice, findReplaceAdvice, pointToReplacement } from './rep
 import { describeSurplusMembers } from './surplus-members.ts';
 import { describeTlsSwitch } from './tls-switch.ts';
 import { buildEndedLogAdvice, buildOutdatedPodAdvice, buildUnhealthyAdvice } from './unhealthy-member.ts';
+import { describeUnseenMember, listUnseenMembers } from './unstarted-member.ts';
 
 /** A clause that explains why a voter does not count towards the quorum, and the suggested steps. */
 interface MissingVoter {
@@ -149,6 +150,7 @@ function describeDisruptedMember(member: MemberView, { situation }: MessageConte
 
 function describeMemberWithoutPod(member: MemberView, context: MessageContext): MissingVoter | null {
   if (member.pods.length > 0) return null;
+  if (listUnseenMembers(context).includes(member.id)) return describeUnseenMember(member.id, context);
   const name = getMemberName(member);
   const candidatePods = getCandidatePods(member, context);
   const addressConflict = describeSharedAddress(

@@ -19,7 +19,6 @@ import {
   listProvenVoters,
   type ProofFailure,
 } from '../proof.ts';
-import { isInDoubt } from '../read-results.ts';
 import type { Reason } from '../situation.ts';
 import { chooseSuccessor } from '../successor.ts';
 import type { HandOffStep, ProofStep } from '../verdict.ts';
@@ -49,6 +48,7 @@ import { allow, deny, type RuleResult, type Rule, type RuleMessages } from './ru
 import { buildPeerNetworkAdvice } from '../messages/peer-network.ts';
 import { describeProofFailure } from '../messages/causes.ts';
 import { buildObstacleAdvice, describeObstacle } from '../messages/obstacle.ts';
+import { describeStuckTarget } from '../messages/stuck-leader.ts';
 import { buildSettingsAdvice } from '../messages/unhealthy-member.ts';
 
 // The rules and messages for the reason LeaderProtected: the target pod runs the leader, or a member that may be the
@@ -113,14 +113,12 @@ function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofSt
 }
 
 /**
- * The denial offers to evict the leader or to delete a follower. If a follower is in doubt, a proof tells whether to.
- * The metrics show no alarm, so they always leave a doubt.
+ * The denial offers to evict the leader or to delete a follower. Only reads show whether either can work: a leader whose
+ * requests hang still answers Status, and the metrics show no alarm.
  */
 function denyWithCheckedAdvice(context: RuleContext): RuleResult | ProofStep {
-  const { remainingHealthyVoters, situation } = context;
-  const hasDoubt =
-    isAskedByMetrics(context) || remainingHealthyVoters.some((member) => isInDoubt(member, situation.pods));
-  return hasDoubt && canRequestProof(context) ? buildProofStep(context) : deny('LeaderProtected');
+  if (context.answer?.kind !== 'status' || !canRequestProof(context)) return deny('LeaderProtected');
+  return { kind: 'prove', pods: [...buildProofStep(context).pods, context.situation.target.name] };
 }
 
 /**
@@ -207,7 +205,8 @@ function describeConfirmedLeader(context: MessageContext): PodDenial {
       ],
     };
   }
-  return describeAnsweringLeader(context, leaderClause, handOffFailure);
+  const stuck = describeStuckTarget(context, `${leaderClause} and ${describeRestriction(context)}`, handOffFailure);
+  return stuck ?? describeAnsweringLeader(context, leaderClause, handOffFailure);
 }
 
 function describeRequiredLeader(context: MessageContext, leaderClause: string, handOffFailure: string): PodDenial {

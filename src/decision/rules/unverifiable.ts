@@ -44,7 +44,9 @@ import { listAdmitAdvice } from '../messages/network-policy.ts';
 import { findNotStartedAdvice } from '../messages/not-started.ts';
 import { buildPeerNetworkAdvice } from '../messages/peer-network.ts';
 import { listProxyAdvice } from '../messages/proxy.ts';
+import { adviseFollowerOfStuckLeader, describeStuckLeader, findStuckLeader } from '../messages/stuck-leader.ts';
 import { describeTlsSwitch } from '../messages/tls-switch.ts';
+import { describeUnseenMember, listUnseenMembers } from '../messages/unstarted-member.ts';
 import { buildObstacleAdvice, describeObstacle } from '../messages/obstacle.ts';
 
 /*
@@ -185,9 +187,9 @@ export function applyUnknownPolicy(context: RuleContext): RuleResult {
 export const messages: RuleMessages = {
   message: (context) =>
     formatPodDenial(context, {
+      offersOverride: true,
       ...(describeLastCopy(context) ??
         withCredentialsAdvice(describeUnreachable(context) ?? describeUnverifiedDenial(context), context)),
-      offersOverride: true,
     }),
   allowedByPolicyMessage: describeAllowByPolicy,
   warnings: (context) => [describeUnverifiedAllow(context)],
@@ -291,7 +293,9 @@ function withCredentialsAdvice(denial: PodDenial, context: MessageContext): PodD
 
 function describeUnverifiedDenial(context: MessageContext): PodDenial {
   const summary = `Can't tell whether ${formatClusterName(context)} can spare ${getTargetName(context)}: ${describeDoubt(context)}.`;
-  return { why: [summary, describeDataAtRisk(context)], next: suggestNextSteps(context) };
+  const stuckLeader = context.situation.obstacle === null ? findStuckLeader(context) : null;
+  const advice = stuckLeader ? adviseFollowerOfStuckLeader(stuckLeader, context) : { next: suggestNextSteps(context) };
+  return { why: [summary, describeDataAtRisk(context)], ...advice };
 }
 
 function describeNotInForce(context: MessageContext): string {
@@ -306,6 +310,7 @@ function describeDoubt(context: MessageContext): string {
     describeObstacle(context) ??
     describeUnnamedLeader(context) ??
     describeUnclearCluster(context) ??
+    describeStuckLeader(context) ??
     describeProofFailure(findProofFailure(context) ?? { kind: 'NoLeader' })
   );
 }
@@ -346,6 +351,8 @@ function suggestStepsForMembers(context: MessageContext): readonly Advice[] {
   if (findProofFailure(context)?.kind === 'NotConnected') return [buildPeerNetworkAdvice(context)];
   if (context.view?.leader.kind === 'confirmed') return buildFailedProofAdvice(context);
   const elsewhere = [...listProxyAdvice(context.situation), ...listElsewhereAdvice(context.situation)];
+  const [unseen] = listUnseenMembers(context);
+  if (unseen !== undefined) return [...describeUnseenMember(unseen, context).next, ...elsewhere];
   if (listSilentPods(context).length === 0) return elsewhere.length > 0 ? elsewhere : buildFailedProofAdvice(context);
   return [[`${formatComeBackStep(context)}${elsewhere.length > 0 ? '' : formatRetrySuffix(context)}`], ...elsewhere];
 }

@@ -2,7 +2,7 @@ import type { ClusterView } from '../../decision/cluster-view.ts';
 import type { HandOffState, Reservation, Situation } from '../../decision/situation.ts';
 import type { HandOffStep } from '../../decision/verdict.ts';
 import { EtcdRequestError } from '../../etcd/types.ts';
-import { withDeadline, sleep, type Deadline } from './deadline.ts';
+import { withDeadline, OutOfTimeError, sleep, type Deadline } from './deadline.ts';
 import type { GuardedCluster, NewReservation, OwnReservation } from './guard-source.ts';
 import { logIfUnexpected, type Logger } from '../../telemetry/logger.ts';
 import { getSafeMessage } from '../../text/error.ts';
@@ -64,8 +64,13 @@ export class LeadershipTransfer {
     } catch (error) {
       logIfUnexpected(this.#log, error);
       await this.release();
-      const isUnsupported = error instanceof EtcdRequestError && error.code === 'unsupported';
-      this.#state = { kind: 'failed', cause: getSafeMessage(error), ...(isUnsupported && { isUnsupported }) };
+      const code = error instanceof EtcdRequestError ? error.code : null;
+      this.#state = {
+        kind: 'failed',
+        cause: getSafeMessage(error),
+        ...(code === 'unsupported' && { isUnsupported: true }),
+        ...(code === 'timeout' && { isUnanswered: true }),
+      };
     }
   }
 
@@ -118,6 +123,6 @@ function isHandOffInProgress({ isForTarget, handOffTo, ageMs }: Reservation): bo
   return isForTarget && handOffTo !== null && ageMs < ABANDONED_AFTER_MS;
 }
 
-function createUnconfirmedError(): EtcdRequestError {
-  return new EtcdRequestError('timeout', 'no new leader was confirmed in time');
+function createUnconfirmedError(): OutOfTimeError {
+  return new OutOfTimeError('no new leader was confirmed in time');
 }

@@ -1,15 +1,18 @@
 // Everyday operations and repairs work on an etcd cluster that etcd-guard asks by its metrics.
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, inject, test } from 'vitest';
 import {
   ALLOWED,
   DataOnlyCluster,
   getClaimPath,
+  findPrintedCommand,
   getGuardPath,
   POLL,
   PROTECTED,
   withTitles,
 } from '../../harness/installations/data-only-cluster.ts';
 import {
+  hasExactMemberList,
   IN_ORDER,
   LEADER_PROTECTED,
   LOGINS,
@@ -17,6 +20,7 @@ import {
   SecuredEtcd,
 } from '../../harness/installations/secured-etcd.ts';
 import { waitUntilGone } from '../../harness/kubernetes/gone.ts';
+import { until } from '../../harness/processes/until.ts';
 
 let cluster: DataOnlyCluster;
 
@@ -157,4 +161,78 @@ describe.concurrent.each(LOGINS)('repairs of three members with %s', (barrier) =
     await etcd.etcdctl('alarm disarm');
     await expect.poll(() => secured.judge(follower), POLL).toBe(ALLOWED);
   });
+});
+
+/** Stops reading the leader's log, and returns once its reads hang, which they do after it has tried to log a slow one. */
+async function blockLog({ etcd }: SecuredEtcd, leader: string): Promise<void> {
+  const request = (path: string, init: RequestInit = {}) =>
+    fetch(`http://${etcd.getHost(leader)}:2379${path}`, { ...init, signal: AbortSignal.timeout(5_000) }).then(
+      (response) => response.text().then(() => 'answered'),
+      (error: Error) => error.name,
+    );
+  const log = etcd.getProcess(leader);
+  const resumeReading = log.leaveUnread('stderr');
+  // Until its log is read, the process does not count as ended.
+  void until(`${leader} has ended`, () => !log.running, { timeoutMs: 600_000 }).then(resumeReading, resumeReading);
+  // etcd logs the name of a failed login, so long names fill the pipe.
+  const logIn = { method: 'POST', body: JSON.stringify({ name: 'x'.repeat(200_000), password: 'wrong' }) };
+  await until('the pipe is full', async () => (await request('/v3/auth/authenticate', logIn)) === 'TimeoutError');
+
+  const followers = etcd.pods.filter((pod) => pod !== leader).map((pod) => etcd.getProcess(pod));
+  await until(`the reads of ${leader} hang`, async () => {
+    for (const follower of followers) follower.pause();
+    const read = request('/health');
+    // etcd logs a read that takes over 100 ms.
+    await delay(200);
+    for (const follower of followers) follower.resume();
+    return (await read) === 'TimeoutError';
+  });
+}
+
+test.concurrent.for(['metrics', 'the client'])(
+  'with %s, each denial names a leader whose log is not read, and has the override that replaces it',
+  async (access, { expect, onTestFinished }) => {
+    const secured = await SecuredEtcd.installProtected(cluster, { barrier: 'a password', replicas: 3 });
+    onTestFinished(() => secured.remove());
+    const { etcd } = secured;
+    if (access === 'the client') {
+      await cluster.checkout.paste(`etcd-guard init etcd -n ${etcd.namespace} | kubectl apply -f -`);
+      await expect.poll(() => secured.readCondition('MetricsReachable'), POLL).toBeUndefined();
+      await secured.awaitProtection();
+    }
+    const { leader, follower } = await secured.readRoles();
+    await blockLog(secured, leader);
+    expect(await secured.write(follower)).toBe('OK');
+
+    const denials = [await secured.judge(leader), await secured.judge(follower)];
+    // A dry run transfers no leadership, so only a real eviction shows that the leader can't.
+    const eviction = `${secured.getPodPath(leader)}/eviction`;
+    denials.push(await cluster.admin.requestText('POST', eviction, { metadata: { name: leader } }).catch(String));
+    for (const denial of denials) {
+      expect(denial).toContain(`${leader} is stuck`);
+      expect(denial).toContain(`kubectl annotate pod ${leader} `);
+      expect(denial).not.toMatch(/delete a follower|handoff/);
+    }
+
+    await cluster.checkout.paste(findPrintedCommand(denials.join('\n'), 'kubectl annotate'));
+    expect(await secured.delete(leader)).toBe(ALLOWED);
+    await secured.awaitProtection();
+    expect(await etcd.hasData(leader)).toBe(true);
+  },
+);
+
+test.concurrent('from etcd 3.6 on, a learner that has not started holds a follower, and is named', async (context) => {
+  const { expect, onTestFinished } = context;
+  const secured = await SecuredEtcd.installProtected(cluster, { barrier: 'a password', replicas: 3 });
+  onTestFinished(() => secured.remove());
+  const { etcd } = secured;
+  const { follower } = await secured.readRoles();
+  await etcd.addMember('etcd-3', { isLearner: true });
+  const [, id] = /^(\w+), unstarted/m.exec(await etcd.etcdctl('member list')) ?? [];
+
+  await cluster.awaitNewStatus(etcd);
+  const verdict = (await hasExactMemberList()) ? `member ${id} has no pod (it may be a learner` : ALLOWED;
+  await expect.poll(() => secured.judge(follower), POLL).toContain(verdict);
+  await etcd.etcdctl(`member remove ${id}`);
+  await expect.poll(() => secured.judge(follower), POLL).toBe(ALLOWED);
 });

@@ -139,13 +139,13 @@ export class ManagedProcess {
     this.sendSignal('SIGCONT');
   }
 
-  /** Stops reading stdout. Returns the function that resumes reading. */
-  leaveUnread(): () => { readonly text: string } {
-    const { stdout } = this.#child;
-    stdout?.pause();
+  /** Stops reading that stream. Returns the function that resumes reading. */
+  leaveUnread(name: 'stdout' | 'stderr' = 'stdout'): () => { readonly text: string } {
+    const stream = this.#child[name];
+    stream?.pause();
     return () => {
       const collected = { text: '' };
-      stdout?.on('data', (text: string) => (collected.text += text)).resume();
+      stream?.on('data', (text: string) => (collected.text += text)).resume();
       return collected;
     };
   }
