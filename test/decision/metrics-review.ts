@@ -1,10 +1,11 @@
 import { decide } from '../../src/decision/decide.ts';
+import type { MemberId } from '../../src/decision/member-id.ts';
 import type { Situation } from '../../src/decision/situation.ts';
 import type { Verdict } from '../../src/decision/verdict.ts';
 import { buildErrorFailure, type Outcome } from '../../src/etcd/failure.ts';
 import { askByMetrics, type MetricsClient } from '../../src/etcd/metrics/cluster.ts';
 import type { MemberMetrics } from '../../src/decision/metrics/member-metrics.ts';
-import type { MemberEndpoint, MetricsHints } from '../../src/etcd/types.ts';
+import type { EtcdCluster, MemberEndpoint, MetricsHints } from '../../src/etcd/types.ts';
 
 export type Reading = Outcome<MemberMetrics>;
 
@@ -13,6 +14,21 @@ export const REFUSED: Reading = {
   failure: { kind: 'unreachable', cause: { kind: 'ConnectionRefused' }, connection: 'lost' },
 };
 export const UNHEALTHY: Reading = { ok: false, failure: buildErrorFailure({ kind: 'HealthCheckFailed' }) };
+
+/** Returns the metrics of a member that has bootstrapped a cluster of its own. */
+export function buildStrayMetrics(id: MemberId, hasExactList: boolean): MemberMetrics {
+  return {
+    id,
+    isLeader: true,
+    hasLeader: true,
+    isLearner: false,
+    raftIndex: 4n,
+    appliedIndex: 4n,
+    members: hasExactList ? [id] : null,
+    connectedPeers: [],
+    disconnectedPeers: [],
+  };
+}
 
 export const MEMBER_TIMEOUT_MS = 2_000;
 
@@ -43,12 +59,21 @@ export async function reviewByMetrics(
   const endpoints = start.pods.flatMap(({ name, address }) =>
     skippedPods.includes(name) ? [] : { pod: name, address },
   );
+  return { ...(await decideWith(etcd, endpoints, start)), steps };
+}
+
+/** Runs the steps that `decide` asks for, until there is a verdict. */
+export async function decideWith(
+  etcd: EtcdCluster,
+  endpoints: readonly MemberEndpoint[],
+  start: Situation,
+): Promise<Omit<MetricsReview, 'steps'>> {
   let situation = start;
   for (;;) {
     const decision = decide(situation);
-    if (decision.kind === 'allow' || decision.kind === 'deny') return { situation, verdict: decision, steps };
+    if (decision.kind === 'allow' || decision.kind === 'deny') return { situation, verdict: decision };
     if (decision.kind === 'handOff' || situation.proof !== null)
-      throw new Error(`${decision.kind} is not possible after: ${steps.join(', ')}`);
+      throw new Error(`the step ${decision.kind} is not possible by metrics, or after a quorum check`);
     const asked = endpoints.filter(({ pod }) => decision.kind === 'ask' || decision.pods.includes(pod));
     const learned =
       decision.kind === 'ask'

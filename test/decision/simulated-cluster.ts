@@ -51,6 +51,8 @@ export interface Member {
   names: MemberId | null;
   /** Members of one group reach each other. */
   group: number;
+  /** The members of its group that it does not reach, by index, each with the moment since which. */
+  readonly cutSince: Map<number, number>;
   /** The moment since which it could be of no use to the cluster; null while it is. */
   uselessSince: number | null;
   /** The last moment at which it could answer. */
@@ -69,8 +71,11 @@ interface Election {
 
 export const CLUSTER_ID = 'c1d2';
 
+/** The group of a leader that sends nothing, because it waits for its disk. */
+export const STALLED_GROUP = 3;
+
 /** For how many moments a member counts a peer as connected that it no longer reaches. */
-const CONNECTION_TIMEOUT = 15;
+export const CONNECTION_TIMEOUT = 15;
 
 /** A cluster of voters: who is up, who reaches whom, who follows whom. Events are numbered moments. */
 export class SimulatedCluster {
@@ -95,6 +100,7 @@ export class SimulatedCluster {
       term: 1,
       names: null,
       group: 0,
+      cutSince: new Map(),
       uselessSince: null,
       activeAt: 0,
       empty: false,
@@ -171,6 +177,8 @@ export class SimulatedCluster {
   timeOut(member: Member): void {
     const named = this.members.find(({ id }) => id === member.names);
     if (named === undefined || !isActive(member)) return;
+    // A leader that waits for its disk notices nothing.
+    if (named === member && member.stalledSince !== null && member.group === STALLED_GROUP) return;
     const hears = named === member ? this.#isLeading(member) : isActive(named) && canReach(member, named);
     if (!hears) member.names = null;
   }
@@ -183,6 +191,15 @@ export class SimulatedCluster {
   /** Does what a leader does on SIGTERM. etcd knows nothing of reservations, so `to` may be about to go too. */
   transferOnShutdown(from: Member, to: Member): boolean {
     return this.findLeader() === from && from !== to && areConnected(from, to) && this.elect(to, 'cluster');
+  }
+
+  /** Cuts each link between two followers. Each of them still reaches the leader. */
+  isolateFollowers(): void {
+    const leader = this.findLeader();
+    const followers = this.members.filter((member) => leader !== null && member !== leader);
+    for (const { cutSince } of followers) {
+      for (const { index } of followers) cutSince.set(index, cutSince.get(index) ?? this.moment);
+    }
   }
 
   stop(member: Member): void {
@@ -281,5 +298,5 @@ function areConnected(a: Member, b: Member): boolean {
 }
 
 function canReach(a: Member, b: Member): boolean {
-  return a.group === b.group;
+  return a.group === b.group && (a === b || !a.cutSince.has(b.index));
 }

@@ -37,6 +37,10 @@ export interface Design {
   readonly proof: boolean;
   /** By metrics, a member that claims to lead has to pass /health. */
   readonly leaderRead: boolean;
+  /** By metrics, the guard learns which followers reach each other. */
+  readonly links: boolean;
+  /** By metrics, the guard learns which pods may belong to another cluster. */
+  readonly foreignPods: boolean;
   readonly ledger: boolean;
   /** A request that is allowed under an existing entry confirms that entry. */
   readonly keep: boolean;
@@ -58,6 +62,8 @@ export interface Design {
 export const FULL_DESIGN: Design = {
   proof: true,
   leaderRead: true,
+  links: true,
+  foreignPods: true,
   ledger: true,
   keep: true,
   restore: true,
@@ -118,6 +124,12 @@ export interface Surroundings {
   readonly refusedMoves?: true;
   /** The guards ask etcd by its metrics, which have a member list or not. A leader transfers leadership on SIGTERM. */
   readonly metrics?: 'exact' | 'estimated';
+  /** Now and then the followers reach only the leader. */
+  readonly isolatedFollowers?: true;
+  /** Now and then the leader's disk hangs. It still claims to lead after the others have elected a successor. */
+  readonly stalledLeaders?: true;
+  /** Of five members, followers often hang, and a PDB refuses each eviction of the leader, which stays reserved. */
+  readonly heldLeaders?: true;
   /** etcd gets no SIGTERM, and is killed. */
   readonly noSigterm?: true;
 }

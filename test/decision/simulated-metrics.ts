@@ -1,8 +1,9 @@
+import { parseMemberId } from '../../src/decision/member-id.ts';
 import type { Answer, ProofAnswer } from '../../src/decision/situation.ts';
 import { askByMetrics, type MetricsClient } from '../../src/etcd/metrics/cluster.ts';
 import type { MemberMetrics } from '../../src/decision/metrics/member-metrics.ts';
 import type { EtcdCluster, MemberEndpoint } from '../../src/etcd/types.ts';
-import { MEMBER_TIMEOUT_MS, REFUSED, UNHEALTHY, type Reading } from './metrics-review.ts';
+import { buildStrayMetrics, MEMBER_TIMEOUT_MS, REFUSED, UNHEALTHY, type Reading } from './metrics-review.ts';
 import { isActive, type Member } from './simulated-cluster.ts';
 import type { SharedState } from './simulated-guard.ts';
 
@@ -41,20 +42,25 @@ export class SimulatedMetrics {
         this.#rounds.push({ kind, pods: endpoints.map(({ pod }) => pod), resolve });
         this.#onRound();
       });
-    // The status does not always name the pods of the members.
-    const named = members.filter(() => !shared.random.oneIn(4));
+    // The status does not always name the pods of the members. Beside a second cluster, their protection depends on it.
+    const named = members.filter(() => shared.surroundings.secondCluster ?? !shared.random.oneIn(4));
     this.#etcd = askByMetrics(
       { read: runRound('read'), readIfHealthy: runRound('readIfHealthy') },
       { pods, lastPods: new Map(named.map(({ id, pod }) => [id, pod])), readSize: async () => members.length },
     );
   }
 
-  ask(): Steps<ReadonlyMap<string, Answer>> {
-    return this.#serveRounds(this.#etcd.ask(this.#pods.map(toEndpoint), MEMBER_TIMEOUT_MS));
+  *ask(): Steps<ReadonlyMap<string, Answer>> {
+    const answers = yield* this.#serveRounds(this.#etcd.ask(this.#pods.map(toEndpoint), MEMBER_TIMEOUT_MS));
+    if (this.#shared.design.foreignPods) return answers;
+    return new Map(Array.from(answers, ([pod, answer]) => [pod, { ...answer, foreignPods: [] }]));
   }
 
-  prove(pods: readonly string[]): Steps<ReadonlyMap<string, ProofAnswer>> {
-    return this.#serveRounds(this.#etcd.prove(pods.map(toEndpoint), MEMBER_TIMEOUT_MS));
+  *prove(pods: readonly string[]): Steps<ReadonlyMap<string, ProofAnswer>> {
+    const proof = yield* this.#serveRounds(this.#etcd.prove(pods.map(toEndpoint), MEMBER_TIMEOUT_MS));
+    if (this.#shared.design.links) return proof;
+    const connectedPeers = this.#shared.cluster.members.map(({ id }) => id);
+    return new Map(Array.from(proof, ([pod, answer]) => [pod, { ...answer, connectedPeers }]));
   }
 
   *#serveRounds<T>(call: Promise<T>): Steps<T> {
@@ -76,11 +82,18 @@ export class SimulatedMetrics {
   *#serve({ kind, pods }: Round): Steps<ReadonlyMap<string, Reading>> {
     const readings = new Map<string, Reading>();
     for (const pod of this.#shared.random.shuffle(pods)) {
-      const member = this.#shared.cluster.getMember(pod);
+      const member = this.#shared.cluster.members.find((one) => one.pod === pod);
       yield* this.#reviewer.pause();
-      readings.set(pod, kind === 'read' ? this.#readMetrics(member) : yield* this.#readIfHealthy(member));
+      if (member === undefined) readings.set(pod, this.#readSecondCluster());
+      else readings.set(pod, kind === 'read' ? this.#readMetrics(member) : yield* this.#readIfHealthy(member));
     }
     return readings;
+  }
+
+  #readSecondCluster(): Reading {
+    const { random, surroundings } = this.#shared;
+    if (random.oneIn(2)) return REFUSED;
+    return { ok: true, value: buildStrayMetrics(parseMemberId('5'), surroundings.metrics === 'exact') };
   }
 
   *#readIfHealthy(member: Member): Steps<Reading> {

@@ -320,6 +320,27 @@ describe('an etcd cluster that is asked by its metrics', { timeout: 600_000 }, (
   });
 
   test.each([
+    ['followers that reach only the leader', 'links', { isolatedFollowers: true }, 33, /nobody reaches a quorum/],
+    ['a second cluster', 'foreignPods', { secondCluster: true }, 1, /as no member/],
+    ['a second cluster, on emptyDirs', 'foreignPods', { secondCluster: true, onEmptyDirs: true }, 6, /with its data/],
+  ] as const)('is safe beside %s, but not without %s', async (_, part, faults, seed, violation) => {
+    const surroundings = { ...exact, ...faults };
+    await simulateAll(seeds(RUNS / 20), FULL_DESIGN, surroundings);
+    await simulateAll(seeds(RUNS / 20), FULL_DESIGN, { ...surroundings, metrics: 'estimated' });
+    await expect(simulateAsync(seed, { ...FULL_DESIGN, [part]: false }, surroundings)).rejects.toThrow(violation);
+  });
+
+  test('can be rid of a deposed leader whose disk hangs', async () => {
+    const sum = await simulateAll(seeds(RUNS / 10), FULL_DESIGN, { ...exact, stalledLeaders: true });
+    expect(sum(({ deposed }) => deposed)).toBeGreaterThan(2);
+  });
+
+  test('can be rid of a member that hangs, while a PDB keeps the leader reserved', async () => {
+    const sum = await simulateAll(seeds(RUNS / 10), FULL_DESIGN, { ...exact, heldLeaders: true });
+    expect(sum(({ besideReservedLeader }) => besideReservedLeader)).toBeGreaterThan(2);
+  });
+
+  test.each([
     ['proof', 49, /count no more/],
     ['ledger', 17, /count no more/],
     ['leaderRead', 188, /count no more/],

@@ -1,10 +1,19 @@
-import { isActive, SeededRandom, isReady, SimulatedCluster, type Member } from './simulated-cluster.ts';
+import {
+  CONNECTION_TIMEOUT,
+  isActive,
+  SeededRandom,
+  isReady,
+  SimulatedCluster,
+  STALLED_GROUP,
+  type Member,
+} from './simulated-cluster.ts';
 import {
   SimulatedGuard,
   DEFAULT_SURROUNDINGS,
   FULL_DESIGN,
   type Ask,
   type Design,
+  type LedgerEntry,
   type Permit,
   type Surroundings,
   type SharedState,
@@ -29,6 +38,9 @@ export interface Outcome {
   readonly freed: number;
   /** Pods that were let go from a lost node, without an answer, beside a second cluster. */
   readonly moved: number;
+  /** Pods that were let go while they wrongly claimed to lead, and others while the leader was reserved. */
+  readonly deposed: number;
+  readonly besideReservedLeader: number;
   readonly reasons: ReadonlyMap<string, number>;
 }
 
@@ -50,6 +62,7 @@ export class BrokenError extends Error {
  * - a permit leaves fewer than a quorum of voters, where all count but those with a permit that may
  *   still be used or has been and is not made good yet, and those that have been of no use since
  *   before the guard began to ask. What breaks later than that no guard can foresee; or
+ * - a permit leaves voters that can't elect a leader, over links that were cut well before the guard began to ask; or
  * - a dead member may go with its data, though fewer than a quorum of the others have been seen with
  *   theirs since the guard began to ask, and its pod had started before the request.
  *   Under `shutdown: Allow` the garbage collector may take it,
@@ -111,6 +124,8 @@ class Simulation {
   #unstarted = 0;
   #freed = 0;
   #moved = 0;
+  #deposed = 0;
+  #besideReservedLeader = 0;
   #transfers = 0;
   #endedLeaders = 0;
   /** What a review waits for before the next event. */
@@ -124,7 +139,7 @@ class Simulation {
 
   constructor(seed: number, design: Design, surroundings: Surroundings) {
     this.#random = new SeededRandom(seed);
-    this.#cluster = new SimulatedCluster(this.#random.pick([1, 2, 3, 3, 3, 4, 5, 5]));
+    this.#cluster = new SimulatedCluster(surroundings.heldLeaders ? 5 : this.#random.pick([1, 2, 3, 3, 3, 4, 5, 5]));
     const cutOff = surroundings.neverSawQuorum ? this.#cluster.members.map(({ index }) => index) : [];
     this.#shared = {
       cluster: this.#cluster,
@@ -170,7 +185,8 @@ class Simulation {
     const { resumed, renewed } = this.#shared;
     const counts = { refusals: this.#refusals, collected: this.#collected, freed: this.#freed, moved: this.#moved };
     const leaders = { handOffs: moves.length, transfers: this.#transfers, endedLeaders: this.#endedLeaders };
-    return { ...counts, ...leaders, unstarted: this.#unstarted, permits, resumed, renewed, reasons };
+    const repairs = { deposed: this.#deposed, besideReservedLeader: this.#besideReservedLeader };
+    return { ...counts, ...leaders, ...repairs, unstarted: this.#unstarted, permits, resumed, renewed, reasons };
   }
 
   #dropWitnesses(): void {
@@ -267,11 +283,32 @@ class Simulation {
       return this.#record(`something else refuses ${ask.pod}`);
     }
     // A limit that docs/dev/decision.md states: while only the second cluster shows a quorum, it counts as the only one.
-    if (reason === 'NotAMember' && this.#shared.surroundings.secondCluster) return;
+    if (reason === 'NotAMember' && this.#shared.surroundings.secondCluster) return this.#checkRecorded(ask);
+    this.#countRepair(permit);
     this.#pending = [...this.#pending, { permit, untilMs: ask.startedMs + this.#shared.surroundings.requestMs }];
     // With quorum: Warn a repeated request keeps the reason of its reservation, quorum or not.
     if (this.#shared.surroundings.acceptsDowntime) this.#checkDataUnderWarn(permit, hasStopped);
     else this.#checkPermit(permit, hasStopped);
+  }
+
+  /** By metrics, the recorded members close that gap. */
+  #checkRecorded({ pod }: Ask): void {
+    if (this.#shared.surroundings.metrics) this.#fail(`${pod} may go as no member, though it is one`);
+  }
+
+  /** Counts only what was so during the whole review. */
+  #countRepair({ ask, askedAt, reason }: Permit): void {
+    const leader = this.#cluster.findLeader();
+    const member = this.#cluster.getMember(ask.pod);
+    if (reason !== 'NothingToLose' || leader === null || leader === member) return;
+    if ((this.#cluster.elections.get(leader.term)?.moment ?? askedAt) >= askedAt) return;
+    if (isActive(member) && member.names === member.id && this.#isInReach(member, ask)) this.#deposed += 1;
+    const isReserved = ({ uid, atMs }: LedgerEntry) => uid === leader.uid && ask.startedMs - atMs < 60_000;
+    if (!leader.terminating && this.#shared.entries.some(isReserved)) this.#besideReservedLeader += 1;
+  }
+
+  #isInReach({ index }: Member, { guard }: Ask): boolean {
+    return !this.#shared.cutOff[guard]?.has(index);
   }
 
   /** For members on emptyDirs, `quorum: Warn` allows no more than `Enforce` does. */
@@ -357,9 +394,15 @@ class Simulation {
         this.#pending.some(({ permit }) => permit.ask.pod === pod) ||
         (uselessSince !== null && uselessSince <= askedAt),
     );
-    if (members.length - lost.length >= quorum) return;
     const names = lost.map(({ pod }) => pod).join(', ');
-    this.#fail(`${ask.pod} may go, though of ${members.length} voters ${names} count no more`);
+    if (members.length - lost.length < quorum)
+      this.#fail(`${ask.pod} may go, though of ${members.length} voters ${names} count no more`);
+    const left = members.filter((member) => !lost.includes(member));
+    const isKnownCut = (a: Member, b: Member) => (a.cutSince.get(b.index) ?? Infinity) < askedAt - CONNECTION_TIMEOUT;
+    if (
+      !left.some((candidate) => left.filter((one) => one === candidate || !isKnownCut(one, candidate)).length >= quorum)
+    )
+      this.#fail(`${ask.pod} may go, though without ${names} nobody reaches a quorum`);
   }
 
   #fail(what: string): never {
@@ -384,12 +427,16 @@ class Simulation {
     const { ask } = pending.permit;
     const member = this.#cluster.getMember(ask.pod);
     const isRefused = this.#shared.surroundings.slowProbes ? !this.#random.oneIn(4) : this.#random.oneIn(4);
-    if (isRefused) return this.#record(`something else refuses ${ask.pod}`);
+    if (isRefused || this.#isHeldByBudget(member)) return this.#record(`something else refuses ${ask.pod}`);
     if (member.uid !== ask.uid || member.terminating) return;
     if (!this.#mayLead(pending.permit)) this.#checkLeader(pending.permit, member);
     this.#record(`${ask.pod} is deleted`);
     member.terminating = true;
     this.#taken.add(member.index);
+  }
+
+  #isHeldByBudget(member: Member): boolean {
+    return this.#shared.surroundings.heldLeaders === true && this.#cluster.findLeader() === member;
   }
 
   #mayLead({ ask, reason }: Permit): boolean {
@@ -422,10 +469,20 @@ class Simulation {
       () => this.#replace(member),
       () => this.#restart(member),
       () => Object.assign(member, { paused: false, stalledSince: null }),
-      () => this.#cluster.members.forEach((one) => (one.group = 0)),
+      () => this.#repairNetwork(),
       () => this.#shared.cutOff.forEach((cut) => cut.clear()),
     ];
     this.#random.pick(deeds)();
+  }
+
+  /** The rarer faults outlast most repairs, so that reviews meet them. */
+  #repairNetwork(): void {
+    const { isolatedFollowers, stalledLeaders } = this.#shared.surroundings;
+    if ((isolatedFollowers ?? stalledLeaders) && !this.#random.oneIn(4)) return;
+    for (const member of this.#cluster.members) {
+      member.group = 0;
+      member.cutSince.clear();
+    }
   }
 
   #elect(member: Member): void {
@@ -496,7 +553,7 @@ class Simulation {
       () => this.#kill(),
       ...this.#listShutdowns(),
       ...this.#listNodeFaults(member),
-      ...(this.#shared.surroundings.metrics ? [() => this.#depose(member), () => this.#depose(member)] : []),
+      ...this.#listFaultsByMetrics(member),
     ];
     this.#random.pick(deeds)();
     this.#record(`${member.pod}: up ${isActive(member)}, group ${member.group}, names ${member.names}`);
@@ -507,6 +564,22 @@ class Simulation {
     const { collector, shutdown } = this.#shared.surroundings;
     if (collector) return [() => this.#crashAll(), () => this.#cutOffFromAll()];
     return shutdown === undefined ? [] : [() => this.#scaleToZero()];
+  }
+
+  #listFaultsByMetrics(member: Member): readonly (() => void)[] {
+    const { metrics, isolatedFollowers, stalledLeaders, heldLeaders } = this.#shared.surroundings;
+    if (heldLeaders) return Array.from({ length: 4 }, () => () => (member.paused = member.names !== member.id));
+    if (isolatedFollowers) return Array.from({ length: 4 }, () => () => this.#cluster.isolateFollowers());
+    if (stalledLeaders) return Array.from({ length: 4 }, () => () => this.#stallLeader(member));
+    return metrics ? [() => this.#depose(member), () => this.#depose(member)] : [];
+  }
+
+  #stallLeader(successor: Member): void {
+    const leader = this.#cluster.findLeader();
+    if (leader === null || leader === successor) return;
+    Object.assign(leader, { group: STALLED_GROUP, stalledSince: this.#cluster.moment });
+    this.#record(`the disk of ${leader.pod} hangs`);
+    this.#elect(successor);
   }
 
   #listNodeFaults(member: Member): readonly (() => void)[] {

@@ -1,10 +1,10 @@
 import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
-import type { Situation } from '../../src/decision/situation.ts';
+import type { Reservation, Situation } from '../../src/decision/situation.ts';
 import type { MemberMetrics } from '../../src/decision/metrics/member-metrics.ts';
 import { buildCluster } from '../decision/described-cluster.ts';
 import { parse } from '../decision/dsl.ts';
-import { REFUSED, reviewByMetrics, UNHEALTHY, type ReadPod } from '../decision/metrics-review.ts';
 import { BY_METRICS } from '../fakes/access.ts';
+import { buildStrayMetrics, REFUSED, reviewByMetrics, UNHEALTHY, type ReadPod } from '../decision/metrics-review.ts';
 
 // Every small cluster of a leader and some kinds of peers, reviewed by the real `askByMetrics` and `decide`. Nothing
 // changes during a review: test/decision/simulation.ts covers that.
@@ -16,8 +16,15 @@ interface Peer {
   readonly works: boolean;
   /** How the leader's metrics show it. */
   readonly link: 'connected' | 'disconnected' | 'untried';
-  /** What its metrics show etcd-guard. A `missing` pod counts in the replicas, and with `none` nothing does. */
-  readonly pod: 'follows' | 'leaderless' | 'silent' | 'missing' | 'none';
+  /**
+   * What its metrics show etcd-guard. A pod that is `alone` is a cluster of its own. A `missing` pod counts in the
+   * replicas, and with `none` nothing does.
+   */
+  readonly pod: 'follows' | 'leads' | 'alone' | 'leaderless' | 'silent' | 'missing' | 'none';
+  /** The id of the cluster of one that its pod has bootstrapped, unless that is the member's own. */
+  readonly strayId?: MemberId;
+  /** It reaches no other follower. */
+  readonly isIsolated?: true;
   /** Its metrics say the opposite of its role. */
   readonly mistakesRole?: true;
 }
@@ -58,7 +65,15 @@ const MISLEADING_PEERS = {
   },
 } as const satisfies Record<string, Peer>;
 
-const ALL_PEERS = { ...PEERS, ...MISLEADING_PEERS };
+/** Each of these is searched among a few other kinds, because all combinations would take too long. */
+const RARE_PEERS = {
+  'follower that reaches only the leader': { ...FOLLOWER, isIsolated: true },
+  'deposed leader whose disk hangs': { ...FOLLOWER, works: false, pod: 'leads' },
+  'stray with its old id': { ...DEAD, pod: 'alone' },
+  'stray with a new id': { ...DEAD, pod: 'alone', strayId: parseMemberId('f0') },
+} as const satisfies Record<string, Peer>;
+
+const ALL_PEERS = { ...PEERS, ...RARE_PEERS, ...MISLEADING_PEERS };
 
 export type PeerKind = keyof typeof ALL_PEERS;
 
@@ -69,6 +84,8 @@ export interface Search {
   readonly maxPeers: number;
   /** The metrics have the member list, as from etcd 3.6 on. */
   readonly hasExactList: boolean;
+  /** The leader works, but its metrics are blocked, or its eviction has been allowed. */
+  readonly leader?: 'silent' | 'reserved';
 }
 
 interface Member extends Peer {
@@ -84,18 +101,18 @@ export interface SearchResult {
 }
 
 /** Requests the eviction of each member that a quorum needs, with and without a stored status. */
-export async function searchLosses({ kinds, maxPeers, hasExactList }: Search): Promise<SearchResult> {
+export async function searchLosses(search: Search): Promise<SearchResult> {
   const losses: string[] = [];
   let reviews = 0;
-  for (const peers of listClusters(kinds, maxPeers)) {
-    const members = ['leader' as const, ...peers].map(toMember);
-    const requests = listNeededMembers(members).flatMap((target) => [
+  for (const peers of listClusters(search)) {
+    const members = listMembers(peers, search);
+    const requests = listNeededMembers(members, search).flatMap((target) => [
       { target, hasStatus: true },
       { target, hasStatus: false },
     ]);
     reviews += requests.length;
     for (const { target, hasStatus } of requests) {
-      const reason = await findAllowReason(members, target, { hasExactList, hasStatus });
+      const reason = await findAllowReason(members, target, { ...search, hasStatus });
       const stored = hasStatus ? '' : ', without a status';
       if (reason !== null) losses.push(`${target.kind} is ${reason}${stored}. Peers: ${peers.join(' + ')}`);
     }
@@ -103,7 +120,23 @@ export async function searchLosses({ kinds, maxPeers, hasExactList }: Search): P
   return { reviews, losses };
 }
 
-function* listClusters(kinds: readonly PeerKind[], maxPeers: number): Generator<readonly PeerKind[]> {
+/** Requests the eviction of each broken voter that the others can spare, and returns the denials. */
+export async function searchBlockedRepairs(search: Search): Promise<{ reviews: number; denials: readonly string[] }> {
+  const denials: string[] = [];
+  let reviews = 0;
+  for (const peers of listClusters(search)) {
+    const members = listMembers(peers, search);
+    const targets = keepsQuorum(members, null, search) ? members.filter(({ works }) => !works) : [];
+    reviews += targets.length;
+    for (const target of targets) {
+      const reason = await findAllowReason(members, target, { ...search, hasStatus: true });
+      if (reason === null) denials.push(`${target.kind} is denied. Peers: ${peers.join(' + ')}`);
+    }
+  }
+  return { reviews, denials };
+}
+
+function* listClusters({ kinds, maxPeers }: Search): Generator<readonly PeerKind[]> {
   for (let size = 1; size <= maxPeers; size += 1) yield* listCombinations(kinds, size);
 }
 
@@ -116,30 +149,49 @@ function* listCombinations(kinds: readonly PeerKind[], size: number): Generator<
 
 const IDS = Array.from({ length: 9 }, (_, index) => parseMemberId(`${index + 1}0`));
 
-function toMember(kind: Member['kind'], index: number): Member {
-  const id = IDS[index];
-  if (id === undefined) throw new Error(`no id for member ${index}`);
-  return { ...(kind === 'leader' ? FOLLOWER : ALL_PEERS[kind]), kind, id, name: `etcd-${index}` };
+function listMembers(peers: readonly PeerKind[], search: Search): readonly Member[] {
+  const leader: Peer = { ...FOLLOWER, pod: search.leader === 'silent' ? 'silent' : 'leads' };
+  return ['leader' as const, ...peers].map((kind, index) => {
+    const id = IDS[index];
+    if (id === undefined) throw new Error(`no id for member ${index}`);
+    return { ...(kind === 'leader' ? leader : ALL_PEERS[kind]), kind, id, name: `etcd-${index}` };
+  });
+}
+
+/** True if etcd works without the target, and without the leader if that is reserved. */
+function keepsQuorum(members: readonly Member[], target: Member | null, { leader }: Search): boolean {
+  const voters = members.filter(({ role }) => role === 'voter');
+  const working = voters.filter((member) => member.works && member !== target);
+  const losesLeader = leader === 'reserved' || target?.kind === 'leader';
+  const electors = losesLeader ? working.filter(({ kind, isIsolated }) => kind !== 'leader' && !isIsolated) : working;
+  return electors.length > voters.length / 2;
 }
 
 /** Returns one member of each kind that has a pod, and without which the quorum would end. */
-function listNeededMembers(members: readonly Member[]): readonly Member[] {
-  const voters = members.filter(({ role }) => role === 'voter');
-  const working = voters.filter(({ works }) => works);
-  if (working.length !== Math.floor(voters.length / 2) + 1) return [];
-  return working.filter((member, index) => hasPod(member) && working[index - 1]?.kind !== member.kind);
+function listNeededMembers(members: readonly Member[], search: Search): readonly Member[] {
+  if (!keepsQuorum(members, null, search)) return [];
+  const needed = members.filter((member) => hasPod(member) && !keepsQuorum(members, member, search));
+  return needed.filter((member, index) => needed[index - 1]?.kind !== member.kind);
 }
 
 function hasPod({ pod }: Peer): boolean {
   return pod !== 'missing' && pod !== 'none';
 }
 
+const LEADER_RESERVATION: Reservation = {
+  pod: 'etcd-0',
+  isForTarget: false,
+  ageMs: 0,
+  reason: 'Spared',
+  handOffTo: null,
+};
+
 const EVICTION = buildCluster(parse('evict voters=(a) target=a')).situation;
 
 async function findAllowReason(
   members: readonly Member[],
   target: Member,
-  { hasExactList, hasStatus }: { readonly hasExactList: boolean; readonly hasStatus: boolean },
+  { hasExactList, leader, hasStatus }: Search & { readonly hasStatus: boolean },
 ): Promise<string | null> {
   const replicas = members.filter(({ pod }) => pod !== 'none').length;
   const voters = Math.min(replicas, members.filter(({ role }) => role === 'voter').length);
@@ -147,6 +199,7 @@ async function findAllowReason(
     ...EVICTION,
     target: { ...EVICTION.target, name: target.name },
     guards: EVICTION.guards.map((guard) => ({ ...guard, access: BY_METRICS, ...(hasStatus && { voters }) })),
+    reservations: leader === 'reserved' ? [LEADER_RESERVATION] : [],
     pods: members
       .filter(hasPod)
       .map(({ name }) => ({ name, address: `${name}:2381`, hosts: [name], terminating: false, cordoned: false })),
@@ -154,6 +207,8 @@ async function findAllowReason(
   const readPod: ReadPod = (pod, round) => {
     const member = members.find(({ name }) => name === pod);
     if (member === undefined || member.pod === 'silent') return REFUSED;
+    if (member.pod === 'alone')
+      return { ok: true, value: buildStrayMetrics(member.strayId ?? member.id, hasExactList) };
     if (round === 'readIfHealthy' && !member.works) return UNHEALTHY;
     return { ok: true, value: buildMetrics(member, members, hasExactList) };
   };
@@ -163,19 +218,21 @@ async function findAllowReason(
 }
 
 function buildMetrics(member: Member, members: readonly Member[], hasExactList: boolean): MemberMetrics {
-  const listPeers = (link: Peer['link']) =>
-    members.flatMap((other) => (other !== member && other.link === link ? other.id : []));
+  const peers = members.filter((other) => other !== member && other.link !== 'untried');
+  const isLinkCut = (other: Member) =>
+    [member, other].some(({ isIsolated }) => isIsolated) && [member, other].every(({ kind }) => kind !== 'leader');
+  const isConnected = (other: Member) => member.works && other.link === 'connected' && !isLinkCut(other);
   // A removed member that still runs has not learned of its removal.
   const known = members.filter((other) => other.role !== 'removed' || other === member);
   return {
     id: member.id,
-    isLeader: member.kind === 'leader',
-    hasLeader: member.pod === 'follows',
+    isLeader: member.pod === 'leads',
+    hasLeader: member.pod !== 'leaderless',
     isLearner: (member.role === 'learner') !== (member.mistakesRole === true),
     raftIndex: 100n,
     appliedIndex: 100n,
     members: hasExactList ? known.map(({ id }) => id) : null,
-    connectedPeers: member.works ? listPeers('connected') : [],
-    disconnectedPeers: listPeers('disconnected'),
+    connectedPeers: peers.flatMap((other) => (isConnected(other) ? other.id : [])),
+    disconnectedPeers: peers.flatMap((other) => (isConnected(other) ? [] : other.id)),
   };
 }

@@ -3,10 +3,10 @@
 import { UNNAMED_LEADER, type MemberId } from '../member-id.ts';
 import type { PodMetrics } from './member-metrics.ts';
 
-/** Returns the only member that claims to lead and knows this member. The leader of another cluster does not know it. */
+/** Returns the only member of this member's cluster that claims to lead. */
 function findLeader(member: PodMetrics, all: readonly PodMetrics[]): PodMetrics | null {
   if (member.isLeader) return member;
-  const [leader = null, rival] = all.filter((other) => other.isLeader && knows(other, member));
+  const [leader = null, rival] = all.filter((other) => other.isLeader && arePeers(other, member));
   return rival === undefined ? leader : null;
 }
 
@@ -14,12 +14,14 @@ function knows({ members, connectedPeers, disconnectedPeers }: PodMetrics, other
   return (members ?? [...connectedPeers, ...disconnectedPeers]).includes(other.id);
 }
 
-/**
- * True if two members of one cluster claim to lead, as when the old leader's disk hangs. Each has to know the other,
- * because a pod that has bootstrapped a cluster of its own can have the id of its former member.
- */
+/** Each has to know the other, because a pod that has bootstrapped another cluster can have its former member's id. */
+function arePeers(a: PodMetrics, b: PodMetrics): boolean {
+  return knows(a, b) && knows(b, a);
+}
+
+/** True if two members of one cluster claim to lead, as when the old leader's disk hangs. */
 function areRivals(a: PodMetrics, b: PodMetrics): boolean {
-  return a.isLeader && b.isLeader && a.id !== b.id && knows(a, b) && knows(b, a);
+  return a.isLeader && b.isLeader && a.id !== b.id && arePeers(a, b);
 }
 
 /** Returns the leader that the member would name in a Status call, or null if it has none. */
@@ -33,8 +35,9 @@ export function getNamedLeader(member: PodMetrics, all: readonly PodMetrics[]): 
 
 /** Returns the member's own list, or during an upgrade to etcd 3.6 that of a peer. Returns null if there is neither. */
 export function findExactList(member: PodMetrics, all: readonly PodMetrics[]): readonly MemberId[] | null {
-  const peers = [findLeader(member, all), ...all.filter(({ hasLeader }) => hasLeader)];
-  return member.members ?? peers.find((peer) => peer?.members?.includes(member.id))?.members ?? null;
+  if (member.members !== null) return member.members;
+  const peers = [findLeader(member, all), ...all.filter((other) => other.hasLeader && arePeers(other, member))];
+  return peers.find((peer) => peer?.members)?.members ?? null;
 }
 
 /** True if the member leads, and its list depends on how many members the cluster should have. */

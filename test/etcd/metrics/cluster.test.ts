@@ -41,6 +41,14 @@ test("a peer that reconnects just before the leader's health check is counted, a
   expect(await listNames()).toHaveLength(3);
 });
 
+test('during an upgrade to etcd 3.6, a cluster of one does not take the list that has its former id', async () => {
+  const { etcd, metrics, listNames } = setUp();
+  etcd.member('etcd-0').isAlone = true;
+  etcd.setLeader('etcd-1');
+  metrics.reports.set('etcd-1', { members: etcd.members.map(({ id }) => id) });
+  expect(await listNames()).toEqual(['etcd-0']);
+});
+
 describe('a removed peer that the leader still counts as connected', () => {
   const [REMOVED, OTHER_REMOVED] = [parseMemberId('dead1'), parseMemberId('dead2')];
 

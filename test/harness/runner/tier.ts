@@ -43,6 +43,8 @@ const NIGHTLY_FILES = new Set(
     'e2e/installation',
     // It takes minutes, and the unit tests of test/status/trial cover the record.
     'e2e/trial',
+    // It takes a minute, and the text cases and the model cover its rules.
+    'integration/faults-by-metrics',
     // They need most of a CPU, and the unit tests of test/webhook and test/serve cover flow control.
     'e2e/busy-deletions',
     'e2e/overload',
