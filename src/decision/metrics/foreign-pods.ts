@@ -4,11 +4,13 @@
 import { getQuorumSize } from '../cluster-view.ts';
 import type { MemberId } from '../member-id.ts';
 import type { PodMetrics } from './member-metrics.ts';
-import type { MetricsRound } from './members.ts';
+import { knows, type MetricsRound } from './members.ts';
 
 /** Returns the pods that may belong to another cluster than the member, whose member list is `list`. */
 export function listForeignPods(member: PodMetrics, list: readonly MemberId[], round: MetricsRound): readonly string[] {
-  const strangers = round.all.filter(({ id }) => !isKnown(id, member, list)).map(({ pod }) => pod);
+  // A removed member that still runs knows this one. A pod of another cluster that has got its id does not.
+  const isRemoved = (other: PodMetrics) => isKnown(other.id, member, list) && knows(other, member);
+  const strangers = round.all.filter((other) => !list.includes(other.id) && !isRemoved(other)).map(({ pod }) => pod);
   // Any silent pod may run a peer of such a stranger, or its leader.
   return strangers.length > 0 ? [...strangers, ...round.silentPods] : listDisplacedPods(member, list, round);
 }

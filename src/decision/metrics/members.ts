@@ -10,7 +10,8 @@ function findLeader(member: PodMetrics, all: readonly PodMetrics[]): PodMetrics 
   return rival === undefined ? leader : null;
 }
 
-function knows({ members, connectedPeers, disconnectedPeers }: PodMetrics, other: PodMetrics): boolean {
+/** True if the first member's metrics name the other. */
+export function knows({ members, connectedPeers, disconnectedPeers }: PodMetrics, other: PodMetrics): boolean {
   return (members ?? [...connectedPeers, ...disconnectedPeers]).includes(other.id);
 }
 
