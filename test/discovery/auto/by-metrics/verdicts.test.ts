@@ -93,7 +93,7 @@ describe.each(METRICS_VERSIONS)('on etcd %s', (version) => {
     expect(await site.tryDeleting('etcd-1')).not.toEqual(['allowed']);
     expect(await site.evict('etcd-0')).toMatchObject({
       outcome: 'LeaderProtected',
-      message: expect.stringContaining('no member has shown that it is that leader'),
+      message: expect.stringContaining('etcd-0 did not serve a linearizable read (/health fails), although etcd-1'),
     });
   });
 
