@@ -27,6 +27,7 @@ export const MAIN_FILES = ['auto-protect', 'claims', 'cluster-mode'].map((name) 
 const NIGHTLY_FILES = new Set(
   [
     // They vary only a version.
+    'e2e/by-metrics-upgrade',
     'e2e/helm-versions',
     'e2e/node-releases',
     'e2e/upgrade',
