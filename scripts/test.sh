@@ -15,7 +15,7 @@
 #   e2e            the built program behind a real kube-apiserver, with real etcd and kubectl
 #   main           a subset of e2e: pods, PVCs and auto-protect
 #   oldest         the e2e tests that depend on the API server's version, on the oldest supported one
-#   chaos          a short run of each setting of npm run chaos (test/chaos/README.md)
+#   chaos          a short run of each setting of npm run chaos (test/chaos/README.md); `metrics` only nightly
 #   demo           scripts/demo.sh, with Kubernetes and without
 #   cluster        scripts/e2e-cluster.sh, whose --help says how to prepare kind, and scripts/e2e-release.sh
 #
@@ -319,6 +319,13 @@ run_chaos() {
       --faults nodeOfTwoLost,guardHangs --history "$logs/chaos-outage.jsonl"
   else
     leave_out 'chaos, setting outage'
+  fi
+  [ "$TEST_TIER" = nightly ] || return 0
+  if [ -n "${KUBEBUILDER_ASSETS:-}" ] && [ -n "${LOGIN_ETCD:-}" ]; then
+    run_step 'chaos, setting metrics' node --run chaos -- --setting metrics --seed 1 --seconds 5 \
+      --faults followerKilled,leaderKilled,replicaKilled --history "$logs/chaos-metrics.jsonl"
+  else
+    leave_out 'chaos, setting metrics'
   fi
 }
 

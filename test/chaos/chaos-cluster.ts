@@ -1,4 +1,3 @@
-import { execa } from 'execa';
 import { z } from 'zod';
 import { PROTECTED } from '../harness/guard/admission-webhook.ts';
 import { buildProgram } from '../harness/runner/built-program.ts';
@@ -6,7 +5,6 @@ import { CLAIM_PROTECTION } from '../harness/kubernetes/claims.ts';
 import { GUARD_USER, install, readShippedWebhooks } from '../harness/installations/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kubernetes/kube-apiserver.ts';
 import { createTemporaryDirectory } from '../harness/processes/reaper.ts';
-import { requireBinary } from '../harness/programs/require-binary.ts';
 import { statefulSet } from '../harness/workloads/stateful-etcd.ts';
 import { until } from '../harness/processes/until.ts';
 import { Claims } from './claims.ts';
@@ -233,11 +231,6 @@ interface Parts {
   readonly membership: Membership;
   readonly history: History;
   readonly removals: readonly (() => Promise<void>)[];
-}
-
-export async function readEtcdVersion(): Promise<string> {
-  const { stdout } = await execa(requireBinary('etcd'), ['--version']);
-  return /etcd Version: (\S+)/.exec(stdout)?.[1] ?? stdout;
 }
 
 function sleep(ms: number): Promise<void> {

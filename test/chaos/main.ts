@@ -12,7 +12,9 @@ import { DATA_SETTING } from './data/run.ts';
 import { runSetting } from './data/setting.ts';
 import { formatFigures } from './figures.ts';
 import { History, readHistory } from './history.ts';
-import { parseOptions, USAGE, type RunOptions } from './options.ts';
+import { reportMetricsHistory } from './metrics/report.ts';
+import { METRICS_SETTING } from './metrics/run.ts';
+import { parseOptions, USAGE, type RunOptions, type Setting } from './options.ts';
 import { reportOutageHistory } from './outage/report.ts';
 import { OUTAGE_SETTING } from './outage/run.ts';
 import { Run } from './run.ts';
@@ -59,12 +61,13 @@ async function run(options: RunOptions): Promise<number> {
   if (options.setting === 'quorum') return runQuorumSetting({ ...options, program }, path);
   const chosen = { ...options, program, history: path };
   if (options.setting === 'data') await runSetting(DATA_SETTING, chosen, print);
-  else await runSetting(OUTAGE_SETTING, chosen, print);
+  else if (options.setting === 'outage') await runSetting(OUTAGE_SETTING, chosen, print);
+  else await runSetting(METRICS_SETTING, chosen, print);
   return judgeEpisodes(options.setting, path);
 }
 
-function judgeEpisodes(setting: 'data' | 'outage', path: string): number {
-  const report = setting === 'data' ? reportDataHistory : reportOutageHistory;
+function judgeEpisodes(setting: Exclude<Setting, 'quorum'>, path: string): number {
+  const report = { data: reportDataHistory, outage: reportOutageHistory, metrics: reportMetricsHistory }[setting];
   return report(path, print) ? EXIT.kept : EXIT.broken;
 }
 

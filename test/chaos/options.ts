@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { DATA_FAULTS, OUTAGE_FAULTS } from './data/history.ts';
+import { DATA_FAULTS, METRICS_FAULTS, OUTAGE_FAULTS } from './data/history.ts';
 
 /** Defects that a run can inject on purpose, to prove that the checks find them. */
 export const BREAKAGES = ['allow-all', 'deny-all', 'slow', 'forget'] as const;
@@ -7,8 +7,8 @@ export const BREAKAGES = ['allow-all', 'deny-all', 'slow', 'forget'] as const;
 export type Breakage = (typeof BREAKAGES)[number];
 
 /** `quorum` disturbs members, network and processes; the others are in folders of their names. */
-const SETTINGS = ['quorum', 'data', 'outage'] as const;
-type Setting = (typeof SETTINGS)[number];
+const SETTINGS = ['quorum', 'data', 'outage', 'metrics'] as const;
+export type Setting = (typeof SETTINGS)[number];
 
 const QUORUM_ONLY = ['members', 'actors', 'broken', 'plain'];
 /** Options that a setting has no use for. */
@@ -16,6 +16,13 @@ const MISPLACED: Readonly<Record<Setting, readonly string[]>> = {
   quorum: ['faults', 'without-guard'],
   data: [...QUORUM_ONLY, 'without-guard'],
   outage: QUORUM_ONLY,
+  metrics: QUORUM_ONLY,
+};
+const FAULTS: Readonly<Record<Setting, readonly string[]>> = {
+  quorum: [],
+  data: DATA_FAULTS,
+  outage: OUTAGE_FAULTS,
+  metrics: METRICS_FAULTS,
 };
 
 export interface RunOptions {
@@ -48,9 +55,10 @@ export type Options =
 export const USAGE = `Usage: npm run chaos -- [--seed N] [--minutes M | --seconds S] [--members 3|5]
                         [--actors N] [--history FILE] [--program FILE | --revision REV]
                         [--plain] [--broken WHAT]
-       npm run chaos -- --setting data|outage [--seed N] [--minutes M | --seconds S] [--faults A,B]
-                        [--history FILE] [--program FILE | --revision REV | --without-guard]
-       npm run chaos -- check FILE [--setting data|outage]
+       npm run chaos -- --setting data|outage|metrics [--seed N] [--minutes M | --seconds S]
+                        [--faults A,B] [--history FILE]
+                        [--program FILE | --revision REV | --without-guard]
+       npm run chaos -- check FILE [--setting data|outage|metrics]
        npm run chaos -- schedule [--seed N] [--members 3|5]
 
 Disturbs a real etcd cluster behind two replicas of the guard and a real kube-apiserver, deletes
@@ -61,8 +69,11 @@ says which, and what is disturbed.
                    write may lose its last copy; quorum otherwise
   --setting outage lost nodes, stalled disks, a guard that is late: etcd has to heal without a
                    person, and no drain may take a member that the quorum needs
+  --setting metrics
+                   an etcd whose credentials the guard lacks, so that it asks by metrics: members
+                   and replicas are killed while all pods are deleted and evicted at once
   --faults A,B     only these kinds of episode, each at least once
-  --without-guard  outage with a PodDisruptionBudget in place of the guard
+  --without-guard  outage or metrics with a PodDisruptionBudget in place of the guard
   --seed N         what is done, and when; any number otherwise
   --minutes M      how long; 1 otherwise
   --members 3|5    voters of the etcd cluster; 3 otherwise
@@ -74,6 +85,8 @@ says which, and what is disturbed.
   --broken WHAT    breaks something on purpose, to see that it is noticed: ${BREAKAGES.join(', ')}
   check FILE       judges a recorded history once more
   schedule         prints the disturbances of a seed's first round
+
+LOGIN_ETCD=DIRECTORY chooses the etcd of the settings data, outage and metrics.
 
 Exit code: 0 all promises kept, 1 one was broken, 2 wrong usage, 3 something that it needs is missing.
 `;
@@ -148,9 +161,8 @@ function parseSetting(values: Values): Setting {
 }
 
 function parseFaults(values: Values, setting: Setting): readonly string[] | null {
-  const known: readonly string[] = setting === 'data' ? DATA_FAULTS : OUTAGE_FAULTS;
   const faults = values.faults?.split(',') ?? null;
-  if (faults?.some((fault) => !known.includes(fault))) throw new RangeError(values.faults);
+  if (faults?.some((fault) => !FAULTS[setting].includes(fault))) throw new RangeError(values.faults);
   return faults;
 }
 

@@ -1,3 +1,4 @@
+import { requireBinary } from '../harness/programs/require-binary.ts';
 import { Actor } from './actor.ts';
 import { runLivenessPhase } from './liveness-phase.ts';
 import { check, type Violation } from './check.ts';
@@ -8,7 +9,8 @@ import { formatCounts } from './figures.ts';
 import { now, type Event, type History } from './history.ts';
 import type { RunOptions } from './options.ts';
 import { buildSchedule } from './schedule.ts';
-import { readEtcdVersion, ChaosCluster } from './chaos-cluster.ts';
+import { ChaosCluster } from './chaos-cluster.ts';
+import { readEtcdVersion } from './etcd-version.ts';
 
 const ROUND_MS = 60_000;
 const WRITERS = 3;
@@ -49,7 +51,7 @@ export class Run {
       actors,
       namespaces: chaosCluster.namespaces,
       broken,
-      etcd: await readEtcdVersion(),
+      etcd: await readEtcdVersion(requireBinary('etcd')),
     });
     if (!chaosCluster.namespaces) this.#say('no network namespaces here: nobody is cut off or slowed');
     const stopTalking = this.#startProgressOutput(chaosCluster);

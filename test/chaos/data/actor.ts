@@ -31,8 +31,8 @@ export class Requests {
     return isFulfilled(this.#client.delete(`${POD_PATH}/${pod}`, options));
   }
 
-  evict(pod: string): Promise<boolean> {
-    const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: pod } };
+  evict(pod: string, deleteOptions?: object): Promise<boolean> {
+    const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: pod }, deleteOptions };
     return isFulfilled(this.#client.requestText('POST', `${POD_PATH}/${pod}/eviction`, eviction));
   }
 

@@ -32,6 +32,10 @@ const RESOURCES = { persistentvolumeclaims: 'claim', pods: 'pod', statefulsets: 
 const objectSchema = z.object({
   metadata: z.object({ name: z.string().optional(), uid: z.string().optional() }),
 });
+const optionsSchema = z.object({
+  dryRun: z.array(z.string()).optional(),
+  preconditions: z.object({ uid: z.string().optional() }).optional(),
+});
 const entrySchema = z.object({
   requestReceivedTimestamp: z.string(),
   stageTimestamp: z.string(),
@@ -40,7 +44,7 @@ const entrySchema = z.object({
     resource: z.enum(['persistentvolumeclaims', 'pods', 'statefulsets']),
     name: z.string().default(''),
   }),
-  requestObject: z.object({ dryRun: z.array(z.string()).optional() }).optional(),
+  requestObject: optionsSchema.extend({ deleteOptions: optionsSchema.optional() }).optional(),
   responseStatus: z.object({ code: z.number(), message: z.string().default('') }),
   responseObject: objectSchema.extend({ items: z.array(objectSchema).nullish() }).optional(),
   annotations: z.record(z.string(), z.string()).default({}),
@@ -61,12 +65,16 @@ export function parseAuditLine(line: string): EventOf<'request'>[] {
     user: entry.user.username,
     resource,
     name: entry.objectRef.name || (object?.metadata.name ?? ''),
-    uid: resource === 'claim' ? (object?.metadata.uid ?? null) : null,
+    uid: resource === 'claim' ? (object?.metadata.uid ?? null) : getPreconditionUid(entry),
     dryRun: entry.requestObject?.dryRun !== undefined,
     outcome: getOutcome(entry),
     message:
       entry.responseStatus.message || annotations.map(([key, value]) => `${key.split('/')[1]}=${value}`).join(' '),
   }));
+}
+
+function getPreconditionUid({ requestObject }: z.infer<typeof entrySchema>): string | null {
+  return (requestObject?.deleteOptions ?? requestObject)?.preconditions?.uid ?? null;
 }
 
 function getOutcome({ responseStatus, annotations }: z.infer<typeof entrySchema>): EventOf<'request'>['outcome'] {

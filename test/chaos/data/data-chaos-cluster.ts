@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import { buildProgram } from '../../harness/runner/built-program.ts';
 import { bindClaim, CLAIM_PROTECTION, getClaimName } from '../../harness/kubernetes/claims.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../harness/kubernetes/kube-apiserver.ts';
@@ -12,6 +13,7 @@ import { INSTALLATION as OPERATOR_MANIFESTS } from '../../harness/operator/manif
 import { createTemporaryDirectory } from '../../harness/processes/reaper.ts';
 import { startServiceNetwork } from '../../harness/network/service-network.ts';
 import { until } from '../../harness/processes/until.ts';
+import { readEtcdVersion } from '../etcd-version.ts';
 import { ApiProxy } from './api-proxy.ts';
 import { AuditLog } from './audit-log.ts';
 import { EtcdClient } from './etcd-client.ts';
@@ -41,6 +43,7 @@ export interface DataChaosOptions {
   readonly withoutGuard: boolean;
   readonly tokens: TokenKind;
   readonly labelsClaims: Layout['labelsClaims'];
+  readonly byMetrics: Layout['byMetrics'];
   /** Must be true for a disk to stall. */
   readonly fsync: boolean;
   /** If true, the node controllers run. */
@@ -71,11 +74,26 @@ export interface DataChaosCluster {
   stop(): Promise<void>;
 }
 
-/** Resolves once auto-protect has made an EtcdGuard that has seen a quorum. */
+/** True if the EtcdGuard asks etcd by its metrics, and the etcd client has never seen a quorum. */
+export async function isAskedByMetrics(admin: KubeClient): Promise<boolean> {
+  const status = (await admin.get(GUARD_PATH).catch(() => null))?.status ?? {};
+  const conditions = z.array(z.object({ type: z.string() })).parse(status['conditions'] ?? []);
+  return status['quorumSeenTime'] === undefined && conditions.some(({ type }) => type === 'MetricsReachable');
+}
+
+async function isGuarded(admin: KubeClient, { byMetrics }: Layout): Promise<boolean> {
+  if (!byMetrics) return (await admin.get(GUARD_PATH)).status?.['quorumSeenTime'] !== undefined;
+  // The webhook is called only once the namespace has its label, which follows the status.
+  const verdicts = await Promise.all(PODS.map((pod) => admin.tryDelete(`${POD_PATH}/${pod}`)));
+  return verdicts.some((verdict) => verdict.includes('LeaderProtected')) && isAskedByMetrics(admin);
+}
+
+/** Resolves once auto-protect has made an EtcdGuard that protects etcd's pods. */
 export async function startDataChaosCluster(history: History, options: DataChaosOptions): Promise<DataChaosCluster> {
   const { program, revision, withoutGuard, tokens, losesNodes, firstWrites } = options;
   const directory = await createTemporaryDirectory('chaos');
   const layout = await createLayout(directory.path, options);
+  history.add({ kind: 'etcd', version: await readEtcdVersion(layout.program) });
   const network = await startServiceNetwork();
   const audit = await AuditLog.create(directory.path);
   const [built, api] = await Promise.all([
@@ -93,6 +111,7 @@ export async function startDataChaosCluster(history: History, options: DataChaos
     chart: await provideChart(revision, directory.path),
     revision,
     kubeconfig: proxy.kubeconfig,
+    readsSecrets: !layout.byMetrics,
     logFile: `${history.path}.guard.log`,
   });
   // Install the CRDs before the garbage collector starts. It notices later CRDs only after half a minute.
@@ -138,8 +157,6 @@ export async function startDataChaosCluster(history: History, options: DataChaos
     }
     return true;
   };
-  const isGuarded = async (): Promise<boolean> =>
-    (await admin.get(GUARD_PATH)).status?.['quorumSeenTime'] !== undefined;
   const deployEtcd = async (): Promise<void> => {
     for (const member of members) member.startMode = 'bootstrap';
     etcd.forgetTokens();
@@ -148,7 +165,7 @@ export async function startDataChaosCluster(history: History, options: DataChaos
     await until('etcd takes writes', fill, START);
     if (withoutGuard) return api.apply(buildBudget());
     if (installation.processes.length === 0) await installation.rollOut();
-    await until('auto-protect guards etcd', isGuarded, START);
+    await until('auto-protect guards etcd', () => isGuarded(admin, layout), START);
   };
   await deployEtcd();
 

@@ -50,8 +50,19 @@ export const OUTAGE_FAULTS = [
 ] as const;
 export type OutageFault = (typeof OUTAGE_FAULTS)[number];
 
-const FAULTS = [...DATA_FAULTS, ...OUTAGE_FAULTS];
-export type Fault = DataFault | OutageFault;
+/** The kinds of fault in the setting `metrics`. */
+export const METRICS_FAULTS = [
+  'followerKilled',
+  'leaderKilled',
+  'twoMembersKilled',
+  'replicaKilled',
+  'bothReplicasKilled',
+  'followerAndReplicaKilled',
+] as const;
+export type MetricsFault = (typeof METRICS_FAULTS)[number];
+
+const FAULTS = [...DATA_FAULTS, ...OUTAGE_FAULTS, ...METRICS_FAULTS];
+export type Fault = DataFault | OutageFault | MetricsFault;
 
 const t = z.number();
 /** Numbers of writes, as ranges with both ends included. */
@@ -67,6 +78,7 @@ const eventSchema = z.discriminatedUnion('kind', [
     /** The faults that must occur in a run of this length. */
     required: z.array(z.enum(FAULTS)),
   }),
+  z.object({ t, kind: z.literal('etcd'), version: z.string() }),
   z.object({ t, kind: z.literal('episode'), fault: z.enum(FAULTS) }),
   /** The fault was seen to take effect. */
   z.object({ t, kind: z.literal('fault'), fault: z.enum(FAULTS), detail: z.string() }),
@@ -78,7 +90,7 @@ const eventSchema = z.discriminatedUnion('kind', [
     user: z.string(),
     resource: z.enum(['claim', 'pod', 'scale']),
     name: z.string(),
-    /** The uid of the claim, if one was deleted. */
+    /** The uid of the claim, if one was deleted. For a pod, the uid that the request names as a precondition. */
     uid: z.string().nullable(),
     dryRun: z.boolean(),
     /** failedOpen: the webhook gave no answer, and the API server went on without one. */
@@ -104,7 +116,20 @@ const eventSchema = z.discriminatedUnion('kind', [
   /** The end of an episode. `problem` is null if etcd was repaired and a follower may be deleted. */
   z.object({ t, kind: z.literal('repair'), tookMs: z.number(), problem: z.string().nullable() }),
   /** A member starts or resumes; or it has ended, is frozen, or its disk hangs. */
-  z.object({ t, kind: z.literal('member'), name: z.string(), up: z.boolean(), detail: z.string() }),
+  z.object({
+    t,
+    kind: z.literal('member'),
+    name: z.string(),
+    up: z.boolean(),
+    detail: z.string(),
+    podUid: z.string().optional(),
+  }),
+  /** A member's process has passed its readiness probe for the first time. */
+  z.object({ t, kind: z.literal('serves'), name: z.string(), podUid: z.string().optional() }),
+  /** A member got SIGKILL after `from`, and had ended by `t`. */
+  z.object({ t, kind: z.literal('kill'), name: z.string(), from: z.number() }),
+  /** How the EtcdGuard asks etcd at the end of an episode. */
+  z.object({ t, kind: z.literal('access'), byMetrics: z.boolean() }),
   /** Writes to the leader during a drain, while it and a follower were well. `errors` has one for each that failed. */
   z.object({ t, kind: z.literal('writes'), sent: z.number(), errors: z.array(z.string()) }),
   /** The end of an episode in which nobody repairs. `problem` is null if etcd became whole and each drain ended. */
@@ -118,7 +143,7 @@ const eventSchema = z.discriminatedUnion('kind', [
 export type Event = z.infer<typeof eventSchema>;
 export type EventOf<K extends Event['kind']> = Extract<Event, { kind: K }>;
 
-/** The history of a run of the setting `data` or `outage`. */
+/** The history of a run of the setting `data`, `outage` or `metrics`. */
 export class History extends EventLog<Event> {
   constructor(path: string) {
     super(path, eventSchema);

@@ -23,6 +23,7 @@ export interface InstallationOptions {
   /** The git revision of that chart; null for today's. */
   readonly revision: string | null;
   readonly kubeconfig: string;
+  readonly readsSecrets: boolean;
   /** The end of each replica's log is appended to this file when the replica stops. */
   readonly logFile: string;
 }
@@ -41,7 +42,7 @@ export async function provideChart(revision: string | null, directory: string): 
   return join(tree, CHART);
 }
 
-/** The README's installation: the chart with access to Secrets, and its two replicas as processes. */
+/** The chart, with or without access to Secrets, and its two replicas as processes. */
 export class Installation {
   readonly #options: InstallationOptions;
   #replicas: readonly Replica[] = [];
@@ -57,8 +58,8 @@ export class Installation {
 
   /** Installs the chart, or undoes the off switch. `rollOut` starts the first replicas. */
   async install(): Promise<void> {
-    const { api, chart } = this.#options;
-    await installChart(api, [SECRETS], chart);
+    const { api, chart, readsSecrets } = this.#options;
+    await installChart(api, readsSecrets ? [SECRETS] : [], chart);
   }
 
   /** Runs the off switch as the docs of the installed revision give it. Returns kubectl's output. */

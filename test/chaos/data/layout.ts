@@ -23,6 +23,8 @@ export interface Layout {
   readonly password: string;
   /** If true, a label of the PVCs says "etcd", so the webhook decides about them. Otherwise the admission policy does. */
   readonly labelsClaims: boolean;
+  /** If true, the pods' spec shows the listener on `healthPort`, and etcd-guard may not read the credentials. */
+  readonly byMetrics: boolean;
   getHost(pod: string): string;
   getPeerUrl(pod: string): string;
   /** Returns the flags that are the same at each start of this pod's member. */
@@ -35,7 +37,8 @@ export async function createLayout(
     tokens,
     fsync,
     labelsClaims,
-  }: { readonly tokens: TokenKind; readonly fsync: boolean; readonly labelsClaims: boolean },
+    byMetrics,
+  }: Pick<Layout, 'labelsClaims' | 'byMetrics'> & { readonly tokens: TokenKind; readonly fsync: boolean },
 ): Promise<Layout> {
   // Don't use the seed: two runs with the same seed on one machine need different addresses.
   const network = `127.${randomInt(10, 250)}.${randomInt(250)}`;
@@ -80,6 +83,7 @@ export async function createLayout(
     certificate,
     password: randomBytes(12).toString('hex'),
     labelsClaims,
+    byMetrics,
     getHost,
     getPeerUrl,
     getFlags,

@@ -21,7 +21,8 @@ export function buildManifests(layout: Layout): unknown[] {
 }
 
 /** `changes` overrides fields of the StatefulSet's spec. */
-export function buildStatefulSet({ clientPort, labelsClaims }: Layout, changes: object = {}, name = NAME): KubeObject {
+export function buildStatefulSet(layout: Layout, changes: object = {}, name = NAME): KubeObject {
+  const { clientPort, healthPort, labelsClaims, byMetrics } = layout;
   const peers = PODS.map((pod) => `${pod}=http://${pod}.${NAME}.${NAMESPACE}.svc:2380`);
   const container = {
     name: 'etcd',
@@ -37,6 +38,7 @@ export function buildStatefulSet({ clientPort, labelsClaims }: Layout, changes: 
       '--key-file=/tls/tls.key',
       '--trusted-ca-file=/tls/ca.crt',
       '--client-cert-auth',
+      ...(byMetrics ? [`--listen-metrics-urls=http://0.0.0.0:${healthPort}`] : []),
     ],
     env: [
       { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },

@@ -32,8 +32,12 @@ export class Member {
   hold: 'crash' | 'pending' | null = null;
   /** Without a readiness probe, a pod is Ready while its container runs. */
   hasProbe = true;
+  /** The pod that the member runs for. */
+  podUid: string | undefined;
   readonly #context: MemberContext;
   #process: ManagedProcess | undefined;
+  /** The last process that has passed the readiness probe. */
+  #servingProcess: ManagedProcess | undefined;
   #startedAt = 0;
   #stall: StalledDisk | undefined;
 
@@ -105,6 +109,7 @@ export class Member {
     try {
       const response = await fetch(url, { signal: AbortSignal.timeout(2_000) });
       await response.text();
+      if (response.ok) this.#recordServing();
       return response.ok;
     } catch {
       return false;
@@ -112,7 +117,13 @@ export class Member {
   }
 
   #record(up: boolean, detail: string): void {
-    this.#context.history.add({ kind: 'member', name: this.name, up, detail });
+    this.#context.history.add({ kind: 'member', name: this.name, up, detail, podUid: this.podUid });
+  }
+
+  #recordServing(): void {
+    if (!this.running || this.#servingProcess === this.#process) return;
+    this.#servingProcess = this.#process;
+    this.#context.history.add({ kind: 'serves', name: this.name, podUid: this.podUid });
   }
 
   /** Changes the member list if the start mode requires it, and returns etcd's flags for that mode. */

@@ -19,8 +19,6 @@ export class PodWorker {
   readonly #member: Member;
   readonly #nodes: Nodes;
   readonly #context: MemberContext;
-  /** The pod that the member runs for. */
-  #uid: string | undefined;
   #state: PodState | undefined;
   #probedAt = 0;
 
@@ -41,10 +39,10 @@ export class PodWorker {
   }
 
   async #sync(pod: KubeObject | undefined): Promise<void> {
-    if (pod?.metadata.uid !== this.#uid) {
+    if (pod?.metadata.uid !== this.#member.podUid) {
       // Stop the member even on a lost node: a storage system fences the node before it frees the volume.
       await this.#member.stop(0);
-      this.#uid = pod?.metadata.uid;
+      this.#member.podUid = pod?.metadata.uid;
       this.#state = undefined;
     }
     if (pod === undefined) return;
@@ -63,12 +61,12 @@ export class PodWorker {
   async #schedule(): Promise<void> {
     const { name, hold } = this.#member;
     if (hold === 'pending' || this.#context.volumes.find(name)?.state !== 'bound') return;
-    await this.#nodes.bind(name, this.#uid);
+    await this.#nodes.bind(name, this.#member.podUid);
   }
 
   async #terminate(node: string): Promise<void> {
     await this.#member.stop(GRACE_MS);
-    const options = { gracePeriodSeconds: 0, preconditions: { uid: this.#uid } };
+    const options = { gracePeriodSeconds: 0, preconditions: { uid: this.#member.podUid } };
     await this.#nodes.getKubelet(node).delete(`${POD_PATH}/${this.#member.name}`, options);
   }
 
@@ -83,7 +81,7 @@ export class PodWorker {
     if (isReported || this.#nodes.lost.has(node)) return;
     const status = buildStatus(state, this.#context.layout.getHost(name));
     await this.#nodes.getKubelet(node).merge(`${POD_PATH}/${name}/status`, {
-      metadata: { uid: this.#uid },
+      metadata: { uid: this.#member.podUid },
       status,
     });
     this.#state = state;

@@ -16,6 +16,7 @@ export const DATA_SETTING: Setting<DataFault> = {
   tokens: ['simple', 'jwt'],
   fsync: false,
   losesNodes: false,
+  byMetrics: false,
   // Puts the raft index far ahead of an empty etcd's, as in production.
   firstWrites: 300,
   runEpisode,

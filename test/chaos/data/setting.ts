@@ -6,8 +6,11 @@ import { startDataChaosCluster, type DataChaosCluster, type DataChaosOptions } f
 /** A run of at least this length continues until each fault has occurred, for up to twice its duration. */
 const FULL_RUN_SECONDS = 300;
 
+/** The options of the cluster that a setting fixes. */
+type FixedOption = 'fsync' | 'losesNodes' | 'byMetrics' | 'firstWrites';
+
 /** A setting that is made of episodes. */
-export interface Setting<F extends Fault> extends Pick<DataChaosOptions, 'fsync' | 'losesNodes' | 'firstWrites'> {
+export interface Setting<F extends Fault> extends Pick<DataChaosOptions, FixedOption> {
   readonly faults: readonly F[];
   /** The seed picks one. */
   readonly tokens: readonly TokenKind[];
@@ -15,10 +18,7 @@ export interface Setting<F extends Fault> extends Pick<DataChaosOptions, 'fsync'
   readonly runEpisode: (chaosCluster: DataChaosCluster, fault: F, random: SeededRandom) => Promise<boolean>;
 }
 
-export interface SettingOptions extends Omit<
-  DataChaosOptions,
-  'tokens' | 'labelsClaims' | 'fsync' | 'losesNodes' | 'firstWrites'
-> {
+export interface SettingOptions extends Omit<DataChaosOptions, 'tokens' | 'labelsClaims' | FixedOption> {
   readonly seed: number;
   readonly seconds: number;
   /** The path of the history file. */
@@ -43,13 +43,14 @@ export async function runSetting<F extends Fault>(
   history.add({ kind: 'begin', seed, tokens, required });
   let chaosCluster: DataChaosCluster | undefined;
   try {
-    const { fsync, losesNodes, firstWrites } = setting;
+    const { fsync, losesNodes, byMetrics, firstWrites } = setting;
     chaosCluster = await startDataChaosCluster(history, {
       ...options,
       tokens,
       labelsClaims,
       fsync,
       losesNodes,
+      byMetrics,
       firstWrites,
     });
     const startedAt = Date.now();

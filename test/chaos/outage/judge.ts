@@ -8,18 +8,18 @@ type Request = EventOf<'request'>;
  * Returns one sentence for each thing that is wrong.
  */
 export function judge(events: readonly Event[]): string[] {
-  const violations = [
-    ...findUnhealed(events),
-    ...findNeededMembersTaken(events),
-    ...findFailedWrites(events),
-    ...findLostWrites(events),
-  ];
+  return judgeEpisodes(events, [...findNeededMembersTaken(events), ...findFailedWrites(events)]);
+}
+
+/** Adds to a setting's own violations what holds wherever etcd has to heal by itself. */
+export function judgeEpisodes(events: readonly Event[], ownViolations: readonly Violation[]): string[] {
+  const violations = [...findUnhealed(events), ...ownViolations, ...findLostWrites(events)];
   // A run may end at a violation, so it can't be expected to have done everything.
   if (violations.length === 0) return listOmissions(events);
   return violations.map(({ t, text }) => `${text} (t=${t}, in ${describeEpisode(events, t)})`);
 }
 
-interface Violation {
+export interface Violation {
   readonly t: number;
   readonly text: string;
 }
@@ -52,7 +52,7 @@ function findNeededMembersTaken(events: readonly Event[]): Violation[] {
   });
 }
 
-function isRemoval({ resource, name, dryRun, outcome }: Request): boolean {
+export function isRemoval({ resource, name, dryRun, outcome }: Request): boolean {
   const isAccepted = outcome === 'allowed' || outcome === 'failedOpen';
   return resource === 'pod' && PODS.includes(name) && !dryRun && isAccepted;
 }
