@@ -8,20 +8,21 @@ import { findCause, type Answer, type StatusAnswer } from '../decision/situation
 /** The causes that show that no process listens. A member that times out may still vote. */
 const CLOSED_PORT: ReadonlySet<Cause['kind'] | undefined> = new Set(['ConnectionRefused', 'NothingBehindProxy']);
 
+/** Null if the pods were not read. */
+type RemovedPods = ReadonlySet<string> | null;
 type Answers = ReadonlyMap<string, Answer>;
 
 /** True if the scale-down removes pods, and etcd has ended in each of them. */
-export function haveEnded(removedPods: ReadonlySet<string>, answers: Answers): boolean {
-  const hasEnded = (answer: Answer | undefined) =>
-    (answer?.kind === 'silent' && answer.isStopped === true) || CLOSED_PORT.has(findCause(answer)?.kind);
-  return removedPods.size > 0 && [...removedPods].every((pod) => hasEnded(answers.get(pod)));
+export function haveEnded(removedPods: RemovedPods, answers: Answers): boolean {
+  const pods = [...(removedPods ?? [])];
+  return pods.length > 0 && pods.every((pod) => hasEnded(answers.get(pod)));
 }
 
 /**
  * True if the pods' members have ended, and the others don't need them. Otherwise they may have crashed and cost etcd
  * its quorum, which a scale-down would keep them from restoring.
  */
-export function seemRemoved(removedPods: ReadonlySet<string>, answers: Answers, isLastRound: boolean): boolean {
+export function seemRemoved(removedPods: RemovedPods, answers: Answers, isLastRound: boolean): boolean {
   const staying = [...answers.values()].filter((answer) => answer.kind === 'status');
   if (!haveEnded(removedPods, answers) || staying.length === 0) return false;
   if (!staying.every(({ fromMetrics }) => fromMetrics?.isListEstimated)) return staying.every(listsOnly(staying));
@@ -29,6 +30,10 @@ export function seemRemoved(removedPods: ReadonlySet<string>, answers: Answers, 
   // An estimated list can't tell: a member may count a removed peer as connected until it restarts. A follower of a
   // crashed leader has a leader too, but only until its election timeout.
   return staying.some(({ id, leader }) => leader === id || (isLastRound && leader !== null));
+}
+
+function hasEnded(answer: Answer | undefined): boolean {
+  return (answer?.kind === 'silent' && answer.isStopped === true) || CLOSED_PORT.has(findCause(answer)?.kind);
 }
 
 function listsOnly(members: readonly StatusAnswer[]) {

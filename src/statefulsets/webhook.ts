@@ -279,7 +279,7 @@ function mayAwaitElection({ removedPods }: GuardedStatefulSet, evidence: Evidenc
   const view = getClusterView(evidence);
   if (view === null || answers === null || hasQuorum(view) || obstacle !== null) return false;
   const hasTimeout = [...answers.values()].some((answer) => answer.kind === 'silent' && answer.timedOut);
-  const isSurvivorSlow = hasTimeout && removedPods !== null && haveEnded(removedPods, answers);
+  const isSurvivorSlow = hasTimeout && haveEnded(removedPods, answers);
   const hasTime = deadline.remainingMs() > ELECTION_POLL_MS + 2 * deadline.memberTimeoutMs;
   return (view.fromMetrics !== undefined || isSurvivorSlow) && hasTime;
 }
@@ -313,7 +313,7 @@ function decideShrink(
     areInSeveralClusters:
       view.memberListState === 'conflicting' &&
       removedPods.every(({ name, terminating }) => terminating || answers.get(name)?.kind === 'status'),
-    seemRemoved: removedNames !== null && seemRemoved(removedNames, answers, isLastRound),
+    seemRemoved: seemRemoved(removedNames, answers, isLastRound),
     hasUnreadClaim: evidence.pods.some(({ isClaimUnread }) => isClaimUnread),
     lostNodeRepair: findLostNodeRepair(evidence, view),
     lastCopyRisk: deletesClaims ? findLastCopyRisk(removedPods, view, answers) : undefined,

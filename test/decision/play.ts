@@ -87,14 +87,8 @@ function handOff(decision: Extract<Decision, { kind: 'handOff' }>, turn: Turn): 
   const { from, to, reason } = decision;
   steps.push(`handed off ${from.pod} to ${to.pod} as ${reason}`);
   const move = description.words.get('move')?.[0];
-  if (move?.name === 'fails') {
-    const state = { kind: 'failed', cause: move.value ?? 'etcdserver: request timed out' } as const;
-    return { situation: { ...situation, handOff: state }, leader };
-  }
-  if (move?.name === 'hangs') {
-    const state = { kind: 'failed', cause: 'no answer within 2.0 s', isUnanswered: true } as const;
-    return { situation: { ...situation, handOff: state }, leader };
-  }
+  const failure = findMoveFailure(move);
+  if (failure !== null) return { situation: { ...situation, handOff: failure }, leader };
   const leads = getLeaderAfter(move?.name, { before: leader, to: to.id });
   const own = { pod: from.pod, isForTarget: true, ageMs: 0, reason, handOffTo: to.id };
   steps.push('asked');
@@ -108,6 +102,11 @@ function handOff(decision: Extract<Decision, { kind: 'handOff' }>, turn: Turn): 
     },
     leader: leads,
   };
+}
+
+function findMoveFailure(move: Item | undefined): Situation['handOff'] | null {
+  if (move?.name === 'hangs') return { kind: 'failed', cause: 'no answer within 2.0 s', isUnanswered: true };
+  return move?.name === 'fails' ? { kind: 'failed', cause: move.value ?? 'etcdserver: request timed out' } : null;
 }
 
 function getLeaderAfter(

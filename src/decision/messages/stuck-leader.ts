@@ -25,17 +25,19 @@ interface StuckLeader {
  */
 export function findStuckLeader({ view, situation }: MessageContext): StuckLeader | null {
   const member = view?.members.find(({ id }) => isLeader(view, id));
-  const reads = [...(situation.proof ?? [])];
-  const [pod, read] = reads.find(([name, { served }]) => !served && member?.pods.includes(name)) ?? [];
   // A leader whose pod is being deleted fails its read while it shuts down.
-  if (member === undefined || member.isDisrupted || pod === undefined) return null;
+  if (member === undefined || member.isDisrupted) return null;
+  const reads = [...(situation.proof ?? [])];
+  const failed = reads.find(([name, { served }]) => !served && member.pods.includes(name));
+  if (failed === undefined) return null;
+  const [pod, read] = failed;
   const others = reads.filter(([name]) => name !== pod);
   const areFollowing = others.every(
     ([, { served, statusAfterRead }]) =>
       served && (statusAfterRead?.leader === member.id || statusAfterRead?.leader === UNNAMED_LEADER),
   );
   if (others.length === 0 || !areFollowing) return null;
-  const failure = describeProofFailure({ kind: 'ReadNotServed', pods: [pod], cause: read?.cause ?? NO_ANSWER });
+  const failure = describeProofFailure({ kind: 'ReadNotServed', pods: [pod], cause: read.cause ?? NO_ANSWER });
   return { member, pod, cause: `${failure}, although ${formatNames(others.map(([name]) => name))} did` };
 }
 
@@ -52,8 +54,6 @@ export function describeStuckTarget(
   handOffFailure: string,
 ): PodDenial | null {
   const { handOff, target } = context.situation;
-  // That alarm has its own advice, which a restart would not replace.
-  if (context.view?.hasCorruptAlarmWithoutMember === true) return null;
   const cause = findStuckLeader(context)?.cause;
   if (cause === undefined && !(handOff.kind === 'failed' && handOff.isUnanswered === true)) return null;
   return {

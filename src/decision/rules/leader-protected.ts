@@ -205,8 +205,7 @@ function describeConfirmedLeader(context: MessageContext): PodDenial {
       ],
     };
   }
-  const stuck = describeStuckTarget(context, `${leaderClause} and ${describeRestriction(context)}`, handOffFailure);
-  return stuck ?? describeAnsweringLeader(context, leaderClause, handOffFailure);
+  return describeAnsweringLeader(context, leaderClause, handOffFailure);
 }
 
 function describeRequiredLeader(context: MessageContext, leaderClause: string, handOffFailure: string): PodDenial {
@@ -226,6 +225,11 @@ function describeAnsweringLeader(context: MessageContext, leaderClause: string, 
       next: buildAdvice(context.guard),
     };
   }
+  const stuck = describeStuckTarget(context, `${leaderClause} and ${describeRestriction(context)}`, handOffFailure);
+  return stuck ?? describeWorkingLeader(context, leaderClause, handOffFailure);
+}
+
+function describeWorkingLeader(context: MessageContext, leaderClause: string, handOffFailure: string): PodDenial {
   const failure = findProofFailure(context);
   if (context.situation.proof !== null && failure !== null) {
     return {

@@ -361,7 +361,7 @@ export class HelmEtcd {
       this.#markStopped(name);
       return running.stop(graceMs);
     };
-    const exit = running.process.exit.finally(() => this.#exitsAreShown);
+    const exit = running.process.exit.then((ended) => this.#exitsAreShown.then(() => ended));
     return { ...running, exit, stop, podIP: this.#getPodIp(name) };
   }
 
