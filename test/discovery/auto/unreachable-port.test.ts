@@ -78,6 +78,7 @@ test('an EtcdGuard that has never reached its Ready pods points to the manual in
   const site = await start('3.6', { container: { env: [] } });
   site.api.remove('EtcdGuard', 'etcd');
   setReach(site, 'hangs');
+  site.metrics.reach = 'hangs';
   await site.settle(2 * MINUTE_MS);
   expect(site.findCondition('InForce')?.message).toContain('#a-networkpolicy-blocks-etcd-guard');
 });
