@@ -128,12 +128,6 @@ export interface Guard extends GuardForRules {
   readonly statefulSets?: readonly StatefulSetState[];
   /** The tool that applies the EtcdGuard, and would revert a patch. Absent if none is known. */
   readonly managedBy?: string;
-  /** The requirements of its selector. Absent for an EtcdGuard from a file. */
-  readonly podRequirements?: readonly {
-    readonly key: string;
-    readonly operator: string;
-    readonly values?: readonly string[] | undefined;
-  }[];
   /** Set if the members serve TLS. */
   readonly usesTls?: true;
   /** Set if auto-protect made it without credentials, and may not read any. */

@@ -1,6 +1,5 @@
 import { isInForce } from '../decision/etcd-access.ts';
-import { formatGuardCommand } from '../decision/messages/guard-command.ts';
-import { getAskedPort, listBlockedPods, NETWORK_POLICY_LINK } from '../decision/messages/network-policy.ts';
+import { formatAdmitStep, getAskedPort, listBlockedPods } from '../decision/messages/network-policy.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import { formatNames } from '../text/names.ts';
 import type { NewEvent } from '../webhook/admission/events.ts';
@@ -27,13 +26,11 @@ export function findUnreachablePortEvent(
   const blocked = listBlockedPods({ guards: [guard], pods, answers });
   const [pod] = blocked;
   if (pod === undefined) return null;
-  // The command itself is longer than an Event may be.
-  const check = formatGuardCommand(`check ${pod.name} -n ${guard.namespace}`);
   return {
     involvedObjects: [toGuardReference(cluster)],
     type: 'Warning',
     reason: 'PortUnreachable',
     action: 'Discovered',
-    message: `etcd-guard can't reach port ${getAskedPort(pod)} of the Ready pods ${formatNames(blocked.map(({ name }) => name))}, so it can't check drains and rollouts. A new NetworkPolicy may be the cause: see ${NETWORK_POLICY_LINK}. To get the command that admits etcd-guard, run \`${check}\``,
+    message: `etcd-guard can't reach port ${getAskedPort(pod)} of the Ready pods ${formatNames(blocked.map(({ name }) => name))}, so it can't check drains and rollouts. Next: ${formatAdmitStep(pod)}`,
   };
 }

@@ -5,7 +5,7 @@ import type { ClusterView } from '../../decision/cluster-view.ts';
 import { NO_CLUSTER_ID, type Guard, type PodFacts, type Policy } from '../../decision/situation.ts';
 import type { AskByMetrics, ConnectionSettings, EtcdCluster, MemberEndpoint } from '../../etcd/types.ts';
 import { findManagingTool } from '../../objects/managing-tool.ts';
-import { matchesLabels, formatSelector, toRequirements } from './label-selector.ts';
+import { matchesLabels, formatSelector } from './label-selector.ts';
 import { isJobPod } from '../members/pod-facts.ts';
 import { policy } from './schema.ts';
 import {
@@ -259,7 +259,6 @@ export class ClusterReader {
     const lacksSecrets = isAutoMade(object.metadata) && !hasCredentials(guard) && !this.#context.readsAllSecrets;
     return {
       ...toDecisionGuard(guard, access),
-      podRequirements: toRequirements(guard.spec.selector),
       ...getManagingTool(object),
       ...(lacksSecrets && { lacksSecrets }),
       ...(wasJustHealthy(guard.status, readAtMs) && { wasJustHealthy: true }),

@@ -1,12 +1,11 @@
-// What etcd-guard says when a NetworkPolicy blocks it. test/e2e/manual/network-policy.test.ts runs the command.
+// What etcd-guard says when a NetworkPolicy blocks it. test/e2e/manual/network-policy.test.ts evaluates the rule.
 import { describe, expect, test } from 'vitest';
 import type { FakeMember } from '../../fakes/etcd.ts';
 import { PODS } from '../../faults/guarded-stateful-set.ts';
-import { readBlock } from '../../harness/docs/blocks.ts';
 import { start, type SecuredEtcd } from './by-metrics/secured-etcd.ts';
 
 const MINUTE_MS = 60_000;
-const ADMIT = /kubectl get networkpolicies .* \| kubectl apply .*/;
+const ADMIT = /add a rule to it that admits etcd-guard to port 2379: .*Don't put the rule into a new policy/;
 
 const startWithLogin = () => start('3.6', {}, { readsAllSecrets: true });
 const listEvents = ({ events }: SecuredEtcd) => events.filter(({ reason }) => reason === 'PortUnreachable');
@@ -15,7 +14,7 @@ function setReach({ etcd }: SecuredEtcd, reach: FakeMember['reach']): void {
   for (const member of etcd.members) member.reach = reach;
 }
 
-describe('Ready pods that stop answering get an Event, and then a denial with the command', () => {
+describe('Ready pods that stop answering get an Event, and then a denial, with the rule to add', () => {
   test.each<[string, () => Promise<SecuredEtcd>, (site: SecuredEtcd) => void]>([
     ['if packets are dropped', startWithLogin, (site) => setReach(site, 'hangs')],
     ['if connections are rejected', startWithLogin, ({ etcd }) => PODS.forEach((pod) => etcd.stop(pod))],
@@ -24,22 +23,12 @@ describe('Ready pods that stop answering get an Event, and then a denial with th
     const site = await startSite();
     block(site);
     await site.settle(MINUTE_MS);
-    expect(listEvents(site)[0]).toMatchObject({ type: 'Warning', message: expect.stringContaining('port 2379') });
+    expect(listEvents(site)[0]).toMatchObject({ type: 'Warning', message: expect.stringMatching(ADMIT) });
     const { outcome, message } = await site.evict('etcd-1');
     expect(outcome).toBe('Unverifiable');
     expect(message).toMatch(ADMIT);
-    expect(message).not.toMatch(/restore|replace/);
+    expect(message).not.toMatch(/restore|replace|kubectl apply/);
   });
-});
-
-test("the denial's command is the manual's", async () => {
-  const site = await startWithLogin();
-  setReach(site, 'hangs');
-  const values = { NS: 'default', GUARD: 'etcd', PORT: '2379', KEY: 'app', VALUE: 'etcd' };
-  const documented = readBlock('docs/protect/auto-protect.md:admit', values).replaceAll(/\s+/g, ' ').trim();
-  // The manual selects the pods by one label, and auto-protect also excludes the pods of Jobs.
-  const { message } = await site.evict('etcd-1');
-  expect(ADMIT.exec(message)?.[0].replace(/, {"{"}key: "job-name"[^}]*}/, '')).toBe(documented);
 });
 
 test.each<[string, (site: SecuredEtcd) => void | Promise<void>]>([
