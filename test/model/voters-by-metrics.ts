@@ -221,7 +221,9 @@ function buildMetrics(member: Member, members: readonly Member[], hasExactList: 
   const peers = members.filter((other) => other !== member && other.link !== 'untried');
   const isLinkCut = (other: Member) =>
     [member, other].some(({ isIsolated }) => isIsolated) && [member, other].every(({ kind }) => kind !== 'leader');
-  const isConnected = (other: Member) => member.works && other.link === 'connected' && !isLinkCut(other);
+  // A hanging disk closes no connection.
+  const hasNetwork = member.works || member.pod === 'leads';
+  const isConnected = (other: Member) => hasNetwork && other.link === 'connected' && !isLinkCut(other);
   // A removed member that still runs has not learned of its removal.
   const known = members.filter((other) => other.role !== 'removed' || other === member);
   return {
