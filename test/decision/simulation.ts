@@ -296,19 +296,19 @@ class Simulation {
     if (this.#shared.surroundings.metrics) this.#fail(`${pod} may go as no member, though it is one`);
   }
 
-  /** Counts only what was so during the whole review. */
+  /** Counts only beside a leader that was elected before the guard began to ask. */
   #countRepair({ ask, askedAt, reason }: Permit): void {
     const leader = this.#cluster.findLeader();
     const member = this.#cluster.getMember(ask.pod);
     if (reason !== 'NothingToLose' || leader === null || leader === member) return;
     if ((this.#cluster.elections.get(leader.term)?.moment ?? askedAt) >= askedAt) return;
-    if (isActive(member) && member.names === member.id && this.#isInReach(member, ask)) this.#deposed += 1;
+    if (this.#isSeenClaimingToLead(member, ask)) this.#deposed += 1;
     const isReserved = ({ uid, atMs }: LedgerEntry) => uid === leader.uid && ask.startedMs - atMs < 60_000;
     if (!leader.terminating && this.#shared.entries.some(isReserved)) this.#besideReservedLeader += 1;
   }
 
-  #isInReach({ index }: Member, { guard }: Ask): boolean {
-    return !this.#shared.cutOff[guard]?.has(index);
+  #isSeenClaimingToLead(member: Member, { guard }: Ask): boolean {
+    return isActive(member) && member.names === member.id && !this.#shared.cutOff[guard]?.has(member.index);
   }
 
   /** For members on emptyDirs, `quorum: Warn` allows no more than `Enforce` does. */
