@@ -5,6 +5,7 @@ import type { Advice } from '../../text/denial.ts';
 import { NO_ANSWER } from '../cause.ts';
 import { countVotersToKeep, findRemainingVoters, isLeader, type MemberView } from '../cluster-view.ts';
 import { UNNAMED_LEADER } from '../member-id.ts';
+import { withReadResults } from '../read-results.ts';
 import type { MessageContext } from '../rule-context.ts';
 import { formatBreakGlassCommand } from '../rules/break-glass.ts';
 import type { PodDenial } from './advice.ts';
@@ -20,23 +21,24 @@ interface StuckLeader {
 }
 
 /**
- * Returns the leader if it alone has failed its read. The followers of a leader that is cut off serve no read until they
- * have elected another, and then name that one.
+ * Returns the leader if it has failed its read, while a quorum or all of the others have served theirs. The followers of
+ * a leader that is cut off serve no read until they have elected another, and then name that one.
  */
 export function findStuckLeader({ view, situation }: MessageContext): StuckLeader | null {
-  const member = view?.members.find(({ id }) => isLeader(view, id));
+  if (view === null) return null;
+  const member = view.members.find(({ id }) => isLeader(view, id));
   // A leader whose pod is being deleted fails its read while it shuts down.
   if (member === undefined || member.isDisrupted) return null;
   const reads = [...(situation.proof ?? [])];
   const failed = reads.find(([name, { served }]) => !served && member.pods.includes(name));
   if (failed === undefined) return null;
   const [pod, read] = failed;
-  const others = reads.filter(([name]) => name !== pod);
+  const others = reads.filter(([, { served }]) => served);
   const areFollowing = others.every(
-    ([, { served, statusAfterRead }]) =>
-      served && (statusAfterRead?.leader === member.id || statusAfterRead?.leader === UNNAMED_LEADER),
+    ([, { statusAfterRead }]) => statusAfterRead?.leader === member.id || statusAfterRead?.leader === UNNAMED_LEADER,
   );
-  if (others.length === 0 || !areFollowing) return null;
+  const areEnough = others.length >= Math.min(view.quorum, reads.length - 1);
+  if (others.length === 0 || !areEnough || !areFollowing) return null;
   const failure = describeProofFailure({ kind: 'ReadNotServed', pods: [pod], cause: read.cause ?? NO_ANSWER });
   return { member, pod, cause: `${failure}, although ${formatNames(others.map(([name]) => name))} did` };
 }
@@ -89,5 +91,6 @@ function canSpareLeader({ member }: StuckLeader, { guard, view, situation }: Mes
   if (view === null || guard?.membersRunOnNodes === true) return false;
   // The target has served no read, so only its pod can show that its disk stalls.
   const isTargetUnready = situation.pods.some(({ name, unready }) => unready && name === situation.target.name);
-  return !isTargetUnready && findRemainingVoters(view, [member.id]).healthy.length >= countVotersToKeep(view, member);
+  const { healthy } = findRemainingVoters(withReadResults(view, situation), [member.id]);
+  return !isTargetUnready && healthy.length >= countVotersToKeep(view, member);
 }
