@@ -25,6 +25,8 @@ jobs:
             nodes: rollouts audit-mode trial-report
           - name: without credentials
             nodes: without-credentials metrics-drains-one-by-one metrics-drains-at-once metrics-partition
+          - name: lost quorum without credentials
+            nodes: metrics-lost-quorum
           - name: outages
             nodes: power-loss partition both-replicas-lost restart-all
           - name: late statuses and TLS

@@ -23,7 +23,7 @@ export interface EtcdGuard {
     readonly voters?: number;
     readonly expectedVoters?: number;
     readonly healthyVoters?: number;
-    readonly conditions?: readonly { readonly type: string; readonly status: string }[];
+    readonly conditions?: readonly Readonly<Record<'type' | 'status' | 'reason' | 'message', string>>[];
     readonly members?: readonly { readonly pod?: string; readonly role?: string }[];
   };
 }

@@ -39,7 +39,7 @@ export const PEER_TLS = [
 /** As in kcp's chart, the pod advertises its bare name, while initial-cluster has its name under the Service. */
 export const SHORT_PEER_URL = setVariable(8, 'ETCD_INITIAL_ADVERTISE_PEER_URLS', 'http://$(ETCD_NAME):2380');
 
-const readField = (name: string, fieldPath: string): object => ({ name, valueFrom: { fieldRef: { fieldPath } } });
+const readField = (name: string, fieldPath: string) => ({ name, valueFrom: { fieldRef: { fieldPath } } });
 
 export const SERVICE_NAME = readField('SERVICE_NAME', "metadata.annotations['serviceName']");
 
@@ -139,21 +139,19 @@ const BITNAMI_VARIABLES = {
   ETCD_BCRYPT_COST: '4',
 };
 
+const BITNAMI_ENV = [
+  readField('MY_POD_NAME', 'metadata.name'),
+  readField('POD_NAMESPACE', 'metadata.namespace'),
+  ...Object.entries(BITNAMI_VARIABLES).map(([name, value]) => ({ name, value })),
+];
+
 /**
  * As in Bitnami's chart: no command, only variables, a scratch volume, and files with root's password and the key for
  * tokens. Needs the Secrets `etcd` and `etcd-jwt-token`.
  */
 export const BITNAMI_SETTINGS = [
   { op: 'remove', path: `${ETCD}/command` },
-  {
-    op: 'replace',
-    path: `${ETCD}/env`,
-    value: [
-      readField('MY_POD_NAME', 'metadata.name'),
-      readField('POD_NAMESPACE', 'metadata.namespace'),
-      ...Object.entries(BITNAMI_VARIABLES).map(([name, value]) => ({ name, value })),
-    ],
-  },
+  { op: 'replace', path: `${ETCD}/env`, value: BITNAMI_ENV },
   {
     op: 'replace',
     path: `${ETCD}/volumeMounts`,
@@ -172,5 +170,30 @@ export const BITNAMI_SETTINGS = [
       { name: 'token', secret: { secretName: 'etcd-jwt-token' } },
       { name: 'password', projected: { sources: [{ secret: { name: 'etcd' } }] } },
     ],
+  },
+];
+
+const METRICS_URLS = `${ETCD}/env/${BITNAMI_ENV.findIndex(({ name }) => name === 'ETCD_LISTEN_METRICS_URLS')}`;
+
+/**
+ * Follows BITNAMI_SETTINGS. As in the chart, only the client port serves the metrics and the probes, and etcd serves
+ * that port only once it has joined a quorum. The chart's readiness probe is a script that checks the same as /health.
+ */
+export const BITNAMI_PROBES = [
+  { op: 'remove', path: METRICS_URLS },
+  { op: 'test', path: `${ETCD}/ports/2/name`, value: 'metrics' },
+  { op: 'remove', path: `${ETCD}/ports/2` },
+  { op: 'remove', path: `${ETCD}/startupProbe` },
+  { op: 'replace', path: `${ETCD}/readinessProbe/httpGet`, value: { path: '/health', port: 2379 } },
+  {
+    op: 'replace',
+    path: `${ETCD}/livenessProbe`,
+    value: {
+      httpGet: { path: '/livez', port: 2379 },
+      initialDelaySeconds: 60,
+      periodSeconds: 30,
+      timeoutSeconds: 5,
+      failureThreshold: 5,
+    },
   },
 ];

@@ -4,6 +4,7 @@ import { ADD_MEMBER_AGAIN } from './add-member.ts';
 import { AUDIT } from './audit.ts';
 import { DRAINS } from './drains.ts';
 import { LATE_STATUSES } from './late-status.ts';
+import { LOST_QUORUM_WITHOUT_CREDENTIALS } from './metrics-lost-quorum.ts';
 import { OUTAGES } from './outages.ts';
 import { REPAIRS } from './repairs.ts';
 import { REPLACEMENTS_WITH_SETTINGS } from './replace-settings.ts';
@@ -18,6 +19,7 @@ import { PARTITION_WITHOUT_CREDENTIALS, WITHOUT_CREDENTIALS } from './without-cr
 export const SCENARIOS: readonly Scenario[] = [
   ...DRAINS,
   ...WITHOUT_CREDENTIALS,
+  LOST_QUORUM_WITHOUT_CREDENTIALS,
   ROLLOUTS,
   AUDIT,
   TRIAL_REPORT,

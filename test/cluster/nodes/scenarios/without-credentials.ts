@@ -6,9 +6,9 @@ import { MEMBERS, type Etcd } from '../../driver/etcd.ts';
 import { getNode } from '../../driver/pods.ts';
 import { attempt, kubectl } from '../../driver/programs.ts';
 import { findPrintedInit, Terminal } from '../../driver/terminal.ts';
-import { pause, waitUntil } from '../../driver/wait.ts';
+import { waitUntil } from '../../driver/wait.ts';
 import { startDrain } from '../drain.ts';
-import { writeEtcdManifests } from '../etcd-manifests.ts';
+import { writeEtcdManifests, type EtcdVariant } from '../etcd-manifests.ts';
 import { BITNAMI_SETTINGS } from '../etcd-settings.ts';
 import { awaitDenial, awaitProtection, expectDenied } from '../protection.ts';
 import { keepingQuorum } from '../quorum.ts';
@@ -18,17 +18,23 @@ import { drainAtOnce, drainOneByOne } from './drains.ts';
 import { expectTakeover, gatherLeaders } from './outages.ts';
 
 const CLAIMS = MEMBERS.map((member) => `data-${member}`);
-/** Longer than the two minutes after which etcd-guard gives up metrics that don't answer. */
-const PARTITION_MS = 150_000;
 
-async function installLikeBitnami(etcd: Etcd, { withoutBudget = false } = {}): Promise<void> {
+/** The variant's patch is applied after the chart's settings. */
+export async function installLikeBitnami(
+  etcd: Etcd,
+  { withoutBudget = false, patch = [] }: EtcdVariant = {},
+): Promise<void> {
   const { cluster, namespace, path } = etcd;
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const secrets = {
     etcd: { 'etcd-root-password': ROOT_LOGIN.password },
     'etcd-jwt-token': { 'jwt-token.pem': privateKey.export({ type: 'pkcs1', format: 'pem' }) },
   };
-  await kubectl('apply', '-k', writeEtcdManifests(namespace, { patch: BITNAMI_SETTINGS, withoutBudget }));
+  await kubectl(
+    'apply',
+    '-k',
+    writeEtcdManifests(namespace, { patch: [...BITNAMI_SETTINGS, ...patch], withoutBudget }),
+  );
   for (const [name, stringData] of Object.entries(secrets)) {
     await cluster.request('POST', `${path}/secrets`, { metadata: { name }, stringData });
   }
@@ -44,7 +50,7 @@ async function installLikeBitnami(etcd: Etcd, { withoutBudget = false } = {}): P
 const installWithoutBudget = (etcd: Etcd): Promise<void> => installLikeBitnami(etcd, { withoutBudget: true });
 
 /** Deletes the namespace and all PVCs, and throws unless each deletion is denied. */
-async function expectDataKept({ cluster, etcd }: Stage): Promise<void> {
+export async function expectDataKept({ cluster, etcd }: Stage): Promise<void> {
   for (const what of [
     ['namespace', etcd.namespace],
     ['pvc', '--all'],
@@ -113,7 +119,7 @@ async function drainDuringPartition(stage: Stage): Promise<void> {
   const { nodes, etcd, writer } = stage;
   const lost = await gatherLeaders(stage);
   await nodes.cut(lost);
-  await Promise.all([expectTakeover(stage, lost), pause(PARTITION_MS)]);
+  await expectTakeover(stage, lost);
   const survivors = nodes.active.filter((node) => node !== lost).map((node) => etcd.getMemberOn(node));
   await expectDenied(stage, survivors);
 
