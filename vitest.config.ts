@@ -17,6 +17,7 @@ process.env['KUBERC'] = 'off';
 /** Random searches, models and fuzzers. */
 const MODEL = [
   'test/decision/{naive,properties,simulation,unread-pods}.test.ts',
+  'test/decision/both-ways/*.test.ts',
   'test/claims/{naive,collector}.test.ts',
   'test/addons/files/fuzz.test.ts',
   'test/**/*-races.test.ts',
