@@ -42,7 +42,7 @@ import { findOutOfReachAdvice, listElsewhereAdvice } from '../messages/out-of-re
 import { findMissingPodsAdvice } from '../messages/missing-pods.ts';
 import { listAdmitAdvice } from '../messages/network-policy.ts';
 import { findNotStartedAdvice } from '../messages/not-started.ts';
-import { buildPeerNetworkAdvice } from '../messages/peer-network.ts';
+import { buildPeerNetworkAdvice, findCutOffAdvice } from '../messages/peer-network.ts';
 import { listProxyAdvice } from '../messages/proxy.ts';
 import { adviseFollowerOfStuckLeader, describeStuckLeader, findStuckLeader } from '../messages/stuck-leader.ts';
 import { describeTlsSwitch } from '../messages/tls-switch.ts';
@@ -353,6 +353,12 @@ function suggestStepsForMembers(context: MessageContext): readonly Advice[] {
   const elsewhere = [...listProxyAdvice(context.situation), ...listElsewhereAdvice(context.situation)];
   const [unseen] = listUnseenMembers(context);
   if (unseen !== undefined) return [...describeUnseenMember(unseen, context).next, ...elsewhere];
-  if (listSilentPods(context).length === 0) return elsewhere.length > 0 ? elsewhere : buildFailedProofAdvice(context);
+  if (listSilentPods(context).length === 0)
+    return elsewhere.length > 0 ? elsewhere : suggestStepsWhileAllAnswer(context);
   return [[`${formatComeBackStep(context)}${elsewhere.length > 0 ? '' : formatRetrySuffix(context)}`], ...elsewhere];
+}
+
+function suggestStepsWhileAllAnswer(context: MessageContext): readonly Advice[] {
+  const cutOff = findCutOffAdvice(context);
+  return cutOff === null ? buildFailedProofAdvice(context) : [cutOff];
 }
