@@ -58,10 +58,7 @@ test.concurrent("an upgrade that cuts the old pods off finishes after the manual
     hasFirewall: true,
   });
   onTestFinished(() => secured.remove());
-  const paste = (block: string) =>
-    cluster.checkout.paste(
-      readBlock(`docs/protect/auto-protect.md:${block}`, { NAME: 'etcd', NS: secured.etcd.namespace }),
-    );
+  const values = { NAME: 'etcd', NS: secured.etcd.namespace };
   await secured.etcd.blockPort();
   const rollout = secured.rollOut();
   await expect
@@ -69,13 +66,13 @@ test.concurrent("an upgrade that cuts the old pods off finishes after the manual
     .toContainEqual(expect.stringContaining('Unverifiable'));
   expect(await secured.judge('etcd-2')).toContain('set policy.unknown: Allow');
 
-  await paste('allow-unknown');
+  await cluster.checkout.paste(readBlock('docs/protect/auto-protect.md:allow-unknown', values));
   await rollout;
   expect(await secured.etcd.hasData()).toBe(true);
   await cluster.awaitNewStatus(secured.etcd);
   for (const verdict of await cluster.judgeData(secured.etcd)) expect(verdict).toMatch(PROTECTED);
 
-  await paste('deny-unknown');
+  await cluster.checkout.paste(readBlock('docs/protect/auto-protect.md:deny-unknown', values));
   expect(await secured.judge('etcd-2')).toContain('Reason: Unverifiable');
 });
 
