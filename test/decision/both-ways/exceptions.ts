@@ -113,7 +113,7 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   {
     name: 'a cluster that has started empty lists an absent member, which a pod that shows no newer data seems to run',
-    limit: 'etcd-guard does not know the [last good copy]',
+    limit: 'If pods bootstrap an empty cluster together',
     applies: ({ state, target, loss }) => {
       const shownIndex = servesMetrics(state, target) && target.hasJoined ? target.index : 0;
       const strays = state.pods.filter(({ clusterId }) => ![target.clusterId, FIRST_CLUSTER_ID].includes(clusterId));
