@@ -91,6 +91,7 @@ describe('the metrics stay in use, and the status says that the credentials do n
 test('once a listener is lost beside wrong credentials, the Event does not promise the return of the metrics', async () => {
   const site = await start('3.6');
   applyInit(site);
+  await site.settle();
   site.requireTls('etcd-2');
   await site.settle();
   site.install();

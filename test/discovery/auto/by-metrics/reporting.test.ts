@@ -116,10 +116,10 @@ test('wait sees that a member is healthy only once it is', async () => {
   expect(await finish(checkPodHealth(guards, 'etcd-2'))).toMatchObject({ reached: true });
 });
 
-test('check and wait approve nothing once the metrics were given up', async () => {
+test('check and wait approve nothing once a pod has lost its listener', async () => {
   const site = await start('3.6');
-  site.metrics.reach = 'refuses';
-  await site.settle(200_000);
+  site.requireTls('etcd-2');
+  await site.settle();
   const command = openCommand(site);
   const result = await command.check('etcd-1', 'eviction');
   expect([result?.decision, result && toCheckResult(result)]).toEqual(['allow', 'unknown']);
