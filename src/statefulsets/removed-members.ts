@@ -2,7 +2,6 @@
 // members exit, but their containers restart, so their pods may not show that.
 
 import type { Cause } from '../decision/cause.ts';
-import { getQuorumSize } from '../decision/cluster-view.ts';
 import { findCause, type Answer, type StatusAnswer } from '../decision/situation.ts';
 
 /** The causes that show that no process listens. A member that times out may still vote. */
@@ -22,14 +21,13 @@ export function haveEnded(removedPods: RemovedPods, answers: Answers): boolean {
  * True if the pods' members have ended, and the others don't need them. Otherwise they may have crashed and cost etcd
  * its quorum, which a scale-down would keep them from restoring.
  */
-export function seemRemoved(removedPods: RemovedPods, answers: Answers, isLastRound: boolean): boolean {
+export function seemRemoved(removedPods: RemovedPods, answers: Answers): boolean {
   const staying = [...answers.values()].filter((answer) => answer.kind === 'status');
   if (!haveEnded(removedPods, answers) || staying.length === 0) return false;
   if (!staying.every(({ fromMetrics }) => fromMetrics?.isListEstimated)) return staying.every(listsOnly(staying));
-  if (new Set(staying.map(({ id }) => id)).size >= getQuorumSize(answers.size)) return true;
-  // An estimated list can't tell: a member may count a removed peer as connected until it restarts. A follower of a
-  // crashed leader has a leader too, but only until its election timeout.
-  return staying.some(({ id, leader }) => leader === id || (isLastRound && leader !== null));
+  // An estimated list can't tell: a member may count a removed peer as connected until it restarts. But only a member
+  // with a quorum goes on leading.
+  return staying.some(({ id, leader }) => leader === id);
 }
 
 function hasEnded(answer: Answer | undefined): boolean {

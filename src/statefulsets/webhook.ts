@@ -254,10 +254,9 @@ function buildShrinkReview(
       if (!('facts' in snapshot) || runsNoEtcd(snapshot)) return { kind: 'conclude', result: null };
       if (request.operation === 'recreate' && snapshot.removedPods?.size === 0)
         return { kind: 'conclude', result: null };
-      const mayWait = request.operation === 'scale' && mayAwaitElection(snapshot, evidence, deadline);
-      const verdict = decideShrink(request, snapshot, evidence, !mayWait);
+      const verdict = decideShrink(request, snapshot, evidence);
       if (verdict === null) return { kind: 'ask' };
-      if (verdict.kind === 'deny' && mayWait)
+      if (verdict.kind === 'deny' && request.operation === 'scale' && mayAwaitElection(snapshot, evidence, deadline))
         return { kind: 'custom', run: () => sleep(ELECTION_POLL_MS).then(() => 'reread' as const) };
       const { clusters } = snapshot;
       return {
@@ -289,7 +288,6 @@ function decideShrink(
   request: ShrinkRequest,
   statefulSet: GuardedStatefulSet,
   evidence: Evidence,
-  isLastRound: boolean,
 ): ShrinkVerdict | null {
   const { clusters, removedPods: removedNames, facts: _facts, deletesClaims, ...effects } = statefulSet;
   const { obstacle } = evidence;
@@ -313,7 +311,7 @@ function decideShrink(
     areInSeveralClusters:
       view.memberListState === 'conflicting' &&
       removedPods.every(({ name, terminating }) => terminating || answers.get(name)?.kind === 'status'),
-    seemRemoved: seemRemoved(removedNames, answers, isLastRound),
+    seemRemoved: seemRemoved(removedNames, answers),
     hasUnreadClaim: evidence.pods.some(({ isClaimUnread }) => isClaimUnread),
     lostNodeRepair: findLostNodeRepair(evidence, view),
     lastCopyRisk: deletesClaims ? findLastCopyRisk(removedPods, view, answers) : undefined,

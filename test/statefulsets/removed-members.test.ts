@@ -62,16 +62,17 @@ describe.each(METRICS_VERSIONS)('by the metrics of etcd %s, a scale-down after m
     },
   );
 
-  test.each([1, 2])('to %i passes if the others still follow the removed leader when the review ends', async (to) => {
+  test.each([1, 2])('to %i passes once the others have elected a leader in place of the removed one', async (to) => {
     removeMembers(version, to);
-    report('etcd-0', { isLeader: false });
+    let rounds = 0;
+    guarded.metrics.onRound = () => report('etcd-0', { isLeader: ++rounds > 4 });
     expect(await scale(to)).toBe('allowed');
   });
 
-  test('to two passes if the election outlasts the review', async () => {
+  test('to two needs an exact list if the election outlasts the review', async () => {
     removeMembers(version, 2);
     for (const pod of ['etcd-0', 'etcd-1']) report(pod, { isLeader: false, hasLeader: false });
-    expect(await scale(2)).toBe('allowed');
+    expect(await scale(2)).toBe(version === '3.6' ? 'allowed' : 'Unverifiable');
   });
 
   test.each([1, 2])('to %i passes if a member that stays is too slow to answer once', async (to) => {
@@ -90,7 +91,7 @@ describe.each(METRICS_VERSIONS)('by the metrics of etcd %s, a scale-down after m
   });
 });
 
-describe.each(METRICS_VERSIONS)('by the metrics of etcd %s, a scale-down to one without member remove', (version) => {
+describe.each(METRICS_VERSIONS)('by the metrics of etcd %s, a scale-down without member remove', (version) => {
   beforeEach(() => void byMetrics(version)(guarded));
 
   test('is denied while all members work', async () => {
@@ -107,6 +108,19 @@ describe.each(METRICS_VERSIONS)('by the metrics of etcd %s, a scale-down to one 
     let rounds = 0;
     guarded.metrics.onRound = () => report('etcd-0', { hasLeader: ++rounds <= 4 });
     expect(await scale(1)).toBe('Unverifiable');
+  });
+
+  test('is denied if the removed pods have crashed, and the leader with a stalled disk has not noticed', async () => {
+    for (const pod of PODS.slice(1)) guarded.etcd.stop(pod);
+    guarded.metrics.reachByPod.set('etcd-0', 'failsHealth');
+    report('etcd-0', { isLeader: true, hasLeader: true });
+    expect(await scale(1)).toBe('Unverifiable');
+  });
+
+  test("to two is denied if the removed pod has crashed, and the others can't elect a leader without it", async () => {
+    guarded.etcd.stop('etcd-2');
+    for (const pod of ['etcd-0', 'etcd-1']) report(pod, { isLeader: false, hasLeader: false });
+    expect(await scale(2)).toBe('Unverifiable');
   });
 
   test('is denied if the metrics of the removed pods time out', async () => {
