@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../concurrency/clock.ts';
-import type { Outcome } from '../failure.ts';
+import type { Failure, Outcome } from '../failure.ts';
 import type { Round } from '../rounds.ts';
 import type { HttpConnection } from './http-connection.ts';
 
@@ -51,17 +51,23 @@ export class ListenerChooser {
       if (outcome.ok) this.#answered.set(listeners.first.address, connection.address);
       return outcome;
     };
-    // Under load, a second request for each slow page would add to that load.
-    const headStartMs = this.#findLastAnswering(listeners) === undefined ? HEAD_START_MS : round.timeoutMs / 2;
+    const isKnown = this.#findLastAnswering(listeners) !== undefined;
     const preferred = this.getPreferred(listeners);
     const firstRead = readAndRemember(preferred);
-    const early = await this.#awaitAtMost(firstRead, headStartMs);
+    // Under load, a second request for each slow page would add to that load.
+    const early = await this.#awaitAtMost(firstRead, isKnown ? round.timeoutMs / 2 : HEAD_START_MS);
     if (early?.ok) return early;
     const reads = [firstRead, ...listeners.all.filter((other) => other !== preferred).map(readAndRemember)];
     for (const pending of reads) void pending.then(({ ok }) => ok && endOtherReads());
+    if (!isKnown || early?.failure.kind !== 'unreachable') return chooseOutcome(await Promise.all(reads), firstRead);
+    // The member has probably stopped, so a port that drops requests must not delay each round.
+    await this.#awaitAtMost(Promise.all(reads), HEAD_START_MS);
+    endOtherReads();
     const outcomes = await Promise.all(reads);
-    // A member counts as unreachable only if nothing has come from any of its listeners.
-    return outcomes.find(({ ok }) => ok) ?? outcomes.find((one) => !one.ok && one.failure.kind === 'error') ?? firstRead;
+    return chooseOutcome(
+      outcomes.filter((one) => !hasFailed(one, 'timeout')),
+      firstRead,
+    );
   }
 
   #findLastAnswering({ first, all }: MemberListeners): HttpConnection | undefined {
@@ -74,4 +80,14 @@ export class ListenerChooser {
     const cancel = this.#clock.after(ms, () => resolve(null));
     return Promise.race([work, timeUp]).finally(cancel);
   }
+}
+
+/** Returns a page, or else the failure that is least like a stopped member. Only a refusal shows that nothing listens. */
+function chooseOutcome<T>(outcomes: readonly Outcome<T>[], otherwise: Promise<Outcome<T>>) {
+  const findFailure = (kind: Failure['kind']) => outcomes.find((one) => hasFailed(one, kind));
+  return outcomes.find(({ ok }) => ok) ?? findFailure('error') ?? findFailure('timeout') ?? otherwise;
+}
+
+function hasFailed(outcome: Outcome<unknown>, kind: Failure['kind']): boolean {
+  return !outcome.ok && outcome.failure.kind === kind;
 }

@@ -4,6 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { answer, createClient, serveEtcd, startMember, summarize, TIMEOUT_MS } from './member-server.ts';
 
 const hang = () => undefined;
+/** A proxy's answer counts like a refused connection. */
+const REFUSED = answer(503, '');
 const MISDIRECTED = answer(421, 'not on the whitelist');
 
 async function setUp(...listeners: readonly RequestListener[]) {
@@ -50,6 +52,25 @@ test('if the listener that has answered is closed later, another takes over with
   await expect.poll(countRequests).toEqual([2, 0]);
   await clock.advance(TIMEOUT_MS / 2);
   expect([await pending, await read(), countRequests()]).toEqual([['ok'], ['ok'], [2, 2]]);
+});
+
+test('a refusal does not hide that another listener times out, because its member may still run', async () => {
+  const { read, clock, countRequests } = await setUp(REFUSED, hang);
+  const pending = read();
+  await expect.poll(countRequests).toEqual([1, 1]);
+  await clock.advance(TIMEOUT_MS);
+  expect(await pending).toEqual(['timeout NoAnswer']);
+});
+
+test('once the listener that has answered refuses, a port that drops requests is not awaited for long', async () => {
+  let isRunning = true;
+  const { read, clock, countRequests } = await setUp((...args) => (isRunning ? serveEtcd : REFUSED)(...args), hang);
+  await read();
+  isRunning = false;
+  const pending = read();
+  await expect.poll(countRequests).toEqual([2, 1]);
+  await clock.advance(TIMEOUT_MS / 4);
+  expect(await pending).toEqual(['unreachable NothingBehindProxy']);
 });
 
 describe('if no listener serves the page, the member', () => {
