@@ -27,7 +27,7 @@ export const FULL_PROTECTION_STEPS = [
 export const METRICS_STEP =
   "To protect the leader and the quorum without credentials, let etcd-guard reach etcd's metrics: the client port if it has no TLS, or else an http:// URL in --listen-metrics-urls.";
 const BY_METRICS =
-  "etcd-guard can't log in to etcd, and protects the leader and the quorum by reading etcd's pages /metrics and /health.";
+  "etcd-guard can't log in to etcd or can't reach its client port, and protects the leader and the quorum by reading etcd's pages /metrics and /health.";
 const WITH_CREDENTIALS = `Credentials would add leadership transfers, alarms, the check for the last good copy, and the commands replace and handoff: ${CREDENTIALS_LINK}.`;
 const SEE_NEEDS_SECRETS = 'If the condition Accepted has the reason NeedsSecrets, see NeedsSecrets instead.';
 

@@ -187,7 +187,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     ],
     [
       "etcd-guard can't reach the metrics of etcd cluster NAME",
-      "etcd-guard has no credentials for this etcd, and no member's metrics answer. Either etcd is down, or something blocks their port.",
+      "etcd-guard checks this etcd by its metrics, and no member's metrics answer. Either etcd is down, or something blocks their port.",
       `Check the pods, NetworkPolicies (${NETWORK_POLICY_LINK}) and any service mesh (${MESH_LINK}): \`kubectl get pods,networkpolicies -n NS\`.`,
       "If etcd is healthy and you can't unblock the port, see docs/protect/auto-protect.md#if-the-metrics-stop-answering.",
     ],

@@ -55,8 +55,9 @@ describe.each(METRICS_VERSIONS)('on etcd %s', (version) => {
     const { message } = await site.delete('etcd-1');
     expect(message).toMatch(BOTH_CAUSES);
     expect(message).toContain(OVERRIDE);
-    // That policy would not allow this deletion.
     expect(message).not.toContain(LASTING_WAY_OUT);
+    site.api.merge('EtcdGuard', 'etcd', { spec: { policy: { unknown: 'Allow' } } });
+    expect(await site.tryDeleting('etcd-1')).toEqual(['QuorumAtRisk']);
   });
 
   test('old pods that a NetworkPolicy cuts off can be replaced under the policy that the denial names', async () => {
