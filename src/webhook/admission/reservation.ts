@@ -17,8 +17,8 @@ export function buildReservation(
 
 /**
  * Writes or confirms the ledger entry that an allowed request depends on, if any. Returns `conflict` if the ledger has
- * changed since it was read or the target's member is back, and an obstacle if the ledger can't be written. An optional write (`reserve: 'ifPossible'`) that
- * fails still returns `persisted`, so that the request stays allowed.
+ * changed since it was read or the target's member is back, and an obstacle if the ledger can't be written. An optional
+ * write (`reserve: 'ifPossible'`) that fails still returns `persisted`, so that the request stays allowed.
  */
 export async function persistReservation(
   allow: Allow,
