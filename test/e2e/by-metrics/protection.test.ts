@@ -9,6 +9,7 @@ import {
   QUORUM_AT_RISK,
   SecuredEtcd,
 } from '../../harness/installations/secured-etcd.ts';
+import { until } from '../../harness/processes/until.ts';
 
 const BY_METRICS = "checks the deletions of its pods by etcd's metrics";
 /** These would be true only of an EtcdGuard that can log in, or of one that can't ask etcd at all. */
@@ -55,7 +56,17 @@ describe.concurrent.each(LOGINS)('three members with %s', (barrier) => {
     IN_ORDER,
     async (command, { expect }) => {
       const { leader, follower } = await secured.readRoles();
-      const { exitCode, stdout } = await secured.run(command);
+      // On a busy machine, a read from the API server can time out, and a pod then has no verdict.
+      const { exitCode, stdout } = await until(
+        `${command} has all verdicts`,
+        async () => {
+          const result = await secured.run(command);
+          return result.stdout.match(/ (allow \(Spared\)|deny \(LeaderProtected\))$/gm)?.length === 3
+            ? result
+            : undefined;
+        },
+        { timeoutMs: POLL.timeout },
+      );
       expect(stdout).toMatch(new RegExp(`^${leader} +Leader +Healthy .* deny \\(LeaderProtected\\)$`, 'm'));
       expect(stdout).toMatch(new RegExp(`^${follower} +Follower +Healthy .* allow \\(Spared\\)$`, 'm'));
       // This user could read the Secret.

@@ -29,6 +29,10 @@ function addSidecar({ api }: SecuredEtcd, sidecar: Json): void {
   }
 }
 
+function setClientReach({ etcd }: SecuredEtcd, reach: 'hangs' | 'answers'): void {
+  for (const member of etcd.members) member.reach = reach;
+}
+
 describe('the listener', () => {
   test.each<[string, Json, number]>([
     ['the client port, if it has no TLS', withFlags(METRICS_URL, LISTENS), 2379],
@@ -169,10 +173,6 @@ describe.each<[string, Json, Settings]>([
     const site = new SecuredEtcd('3.5', { container: { ...withFlags(LISTENS, METRICS_URL), ...container } }, settings);
     site.metrics.port = 2381;
     return site;
-  }
-
-  function setClientReach({ etcd }: SecuredEtcd, reach: 'hangs' | 'answers'): void {
-    for (const member of etcd.members) member.reach = reach;
   }
 
   test('is protected through that port while the client port has always been blocked, and then by the client', async () => {
