@@ -15,13 +15,14 @@ const RUNS = countCases(1_500);
 const SEEDS = {
   proof: 36,
   ledger: 17,
-  keep: 17,
+  keep: 2_039,
   restore: 1_191,
-  clocks: 69,
+  clocks: 4_636,
   data: 3,
   stalled: 4,
-  records: 3,
-  reservesUnstarted: 78,
+  records: 1,
+  reservesUnstarted: 229,
+  resumed: 1_058,
 } as const;
 const SEARCH = Number(process.env['SIMULATION_SEARCH'] ?? 0);
 
@@ -274,7 +275,8 @@ describe('clock skew shortens the time that a deletion may take', () => {
 
 test('the simulation produces enough allowed deletions, refusals and hand-offs', () => {
   const totals = { permits: 0, refusals: 0, handOffs: 0, resumed: 0 };
-  for (const seed of seeds(400)) {
+  // Only about one run in 500 resumes a hand-off.
+  for (const seed of [...seeds(400), SEEDS.resumed]) {
     const outcome = simulate(seed);
     totals.permits += outcome.permits;
     totals.refusals += outcome.refusals;

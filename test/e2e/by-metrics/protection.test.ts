@@ -56,7 +56,7 @@ describe.concurrent.each(LOGINS)('three members with %s', (barrier) => {
     IN_ORDER,
     async (command, { expect }) => {
       const { leader, follower } = await secured.readRoles();
-      // On a busy machine, a read from the API server can time out, and a pod then has no verdict.
+      // On a busy machine, a request to the API server or to etcd can time out.
       const { exitCode, stdout } = await until(
         `${command} has all verdicts`,
         async () => {
