@@ -225,13 +225,13 @@ describe('traces', () => {
     const members = new Set<string>();
     for (const review of reviews) {
       const { root, all } = await receiver.waitForTrace(getUid(review));
-      const [ask] = receiver.listChildren(root);
-      expect(ask?.name).toBe('etcd ask');
+      const [ask, prove] = receiver.listChildren(root);
+      expect([ask?.name, prove?.name]).toStrictEqual(['etcd ask', 'etcd prove']);
       for (const { spanId, parentSpanId, name: what } of all) {
         if (!/^etcd (Status|MemberList)$/.test(what)) continue;
-        // Below the round of the very review whose trace it is in.
-        expect(parentSpanId).toBe(ask?.spanId);
-        members.add(spanId);
+        // Below a round of the very review whose trace it is in.
+        expect(what === 'etcd Status' ? [ask?.spanId, prove?.spanId] : [ask?.spanId]).toContain(parentSpanId);
+        if (parentSpanId === ask?.spanId) members.add(spanId);
       }
     }
     expect(members.size % 6).toBe(0);
