@@ -225,13 +225,14 @@ describe('traces', () => {
     const members = new Set<string>();
     for (const review of reviews) {
       const { root, all } = await receiver.waitForTrace(getUid(review));
-      const [ask, prove] = receiver.listChildren(root);
-      expect([ask?.name, prove?.name]).toStrictEqual(['etcd ask', 'etcd prove']);
+      const rounds = receiver.listChildren(root);
+      expect(rounds.map((round) => round.name)).toStrictEqual(['etcd ask', 'etcd prove']);
+      const [askId, proveId] = rounds.map(({ spanId }) => spanId);
       for (const { spanId, parentSpanId, name: what } of all) {
         if (!/^etcd (Status|MemberList)$/.test(what)) continue;
         // Below a round of the very review whose trace it is in.
-        expect(what === 'etcd Status' ? [ask?.spanId, prove?.spanId] : [ask?.spanId]).toContain(parentSpanId);
-        if (parentSpanId === ask?.spanId) members.add(spanId);
+        expect(what === 'etcd Status' ? [askId, proveId] : [askId]).toContain(parentSpanId);
+        if (parentSpanId === askId) members.add(spanId);
       }
     }
     expect(members.size % 6).toBe(0);
